@@ -108,7 +108,8 @@ if (isPacked()) {
   const { bundleLibrary } = await import('./packages/tools/cli/bin/library.ts')
   const entries = [...new Set(imported)].filter((source) => BUNDLED.test(source))
   await bundleLibrary(entries, DIST, readFileSync(join(DIST, 'program/interpreter.wasm')))
-  for (const file of FILES) cpSync(join(ROOT, file), join(DIST, file), { recursive: true, filter: isShipped })
+  for (const file of FILES)
+    cpSync(join(ROOT, file), join(DIST, file), { recursive: true, filter: isShipped })
   writeEntries('.', 'js')
   writeFileSync(join(DIST, 'lab.js'), "export * from './program/lab.mjs'\n")
   cpSync(join(DIST, 'program/client.js'), join(DIST, 'client.js'))
@@ -125,7 +126,10 @@ function isShipped(path) {
 function isPacked() {
   const { npm_config_user_agent: manager = 'npm/', npm_package_resolved: folder = '' } = process.env
   if (process.argv[2] === '--sources') return false
-  return !manager.startsWith('npm/') || (existsSync(folder) && realpathSync(folder) === realpathSync(ROOT))
+  return (
+    !manager.startsWith('npm/') ||
+    (existsSync(folder) && realpathSync(folder) === realpathSync(ROOT))
+  )
 }
 
 /** @param {string} program @param {string[]} words */
@@ -145,7 +149,10 @@ function writeEntries(folder, ending) {
     for (const kind of ['js', 'd.ts']) {
       const exported = name === 'vite' ? '{ default, type HalleyOptions }' : '*'
       const names = kind === 'js' ? exported.replace(', type HalleyOptions', '') : exported
-      writeFileSync(join(DIST, `${name}.${kind}`), `export ${names} from '${folder}/${source}.${ending}'\n`)
+      writeFileSync(
+        join(DIST, `${name}.${kind}`),
+        `export ${names} from '${folder}/${source}.${ending}'\n`
+      )
     }
 }
 
@@ -164,7 +171,11 @@ function importByPath(file) {
         if (!name.startsWith('@') && folder !== 'halley') return name
         // A class's bundle gets its own version of this module, which the bundler knows by name.
         if (name === '@halley/aso' && /\/(?:yjs|steps)\//.test(file)) return 'halley-dht/object'
-        const linked = join(ROOT, 'node_modules', folder === 'halley' ? folder : `@halley/${folder}`)
+        const linked = join(
+          ROOT,
+          'node_modules',
+          folder === 'halley' ? folder : `@halley/${folder}`
+        )
         const home = relative(realpathSync(ROOT), realpathSync(linked)).split(sep).join('/')
         const { exports } = JSON.parse(readFileSync(join(ROOT, home, 'package.json'), 'utf8'))
         const source = posix.join(home, exports[part === undefined ? '.' : `./${part}`] ?? exports)
@@ -173,7 +184,9 @@ function importByPath(file) {
           throw new Error(
             `${file} imports ${name}, which is not compiled: add it to the paths of tsconfig.build.json`
           )
-        return posix.relative(dirname(file), source.replace(/\.ts$/, '.js')).replace(/^(?!\.)/, './')
+        return posix
+          .relative(dirname(file), source.replace(/\.ts$/, '.js'))
+          .replace(/^(?!\.)/, './')
       }
     )
     // TypeScript does this in modules, not in declarations.

@@ -15,8 +15,8 @@ const FOLDER = join(import.meta.dirname, '../deploy')
 const [unit, compose, container] = ['halley.service', 'compose.yaml', 'Dockerfile'].map((name) =>
   readFileSync(join(FOLDER, name), 'utf8')
 ) as [string, string, string]
-const [alerts, alertTests, dashboard] = ['alerts.yml', 'alerts.test.yml', 'dashboard.json'].map((name) =>
-  readFileSync(join(FOLDER, name), 'utf8')
+const [alerts, alertTests, dashboard] = ['alerts.yml', 'alerts.test.yml', 'dashboard.json'].map(
+  (name) => readFileSync(join(FOLDER, name), 'utf8')
 ) as [string, string, string]
 const queries = alerts + dashboard.replaceAll('\\"', '"')
 
@@ -61,7 +61,9 @@ describe('deploy', () => {
   })
 
   it('has a valid compose file', (t) => {
-    const tool = [['docker', 'compose'], ['docker-compose']].find((words) => isThere(...words, 'version'))
+    const tool = [['docker', 'compose'], ['docker-compose']].find((words) =>
+      isThere(...words, 'version')
+    )
     if (tool === undefined) return t.skip('Docker Compose is not installed')
     told(...tool, '--file', join(FOLDER, 'compose.yaml'), 'config', '--quiet')
   })
@@ -87,7 +89,9 @@ describe('deploy', () => {
       await (await fetch(`${gateway.url}/v1/classes/c/i/m`, { method: 'POST' })).text()
       const exposed = await (await fetch(`${gateway.url}/metrics`)).text()
       const errors =
-        readFileSync(join(FOLDER, '../docs/reference/errors.md'), 'utf8').match(/(?<=<a id=")\w+/g) ?? []
+        readFileSync(join(FOLDER, '../docs/reference/errors.md'), 'utf8').match(
+          /(?<=<a id=")\w+/g
+        ) ?? []
       const used = [...queries.matchAll(/\b((?:halley|nodejs|process)_\w+)(?:\{(.*?)\})?/g)]
       assert.ok(used.length > 40)
       for (const [, name, matchers = ''] of used) {
@@ -95,7 +99,9 @@ describe('deploy', () => {
         assert.notEqual(series.length, 0, `no node exposes ${name}`)
         for (const [, label, pattern = ''] of matchers.matchAll(/(\w+)=~?"(.*?)"/g)) {
           const values =
-            label === 'code' ? errors : (series.join().match(RegExp(`(?<=${label}=")[^"]*`, 'g')) ?? [])
+            label === 'code'
+              ? errors
+              : (series.join().match(RegExp(`(?<=${label}=")[^"]*`, 'g')) ?? [])
           // Each alternative that is not in parentheses has to match by itself.
           for (const alternative of pattern.split(/\|(?![^(]*\))/))
             assert.ok(

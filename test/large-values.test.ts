@@ -38,7 +38,10 @@ test('small gets continue beside values of 1 MiB, and all nodes have these after
   t.after(() => processes.close())
   const startAll = async (): Promise<readonly [Started, Started, Started]> => {
     const a = await processes.start('a')
-    const [b, c] = await Promise.all([processes.start('b', a.addresses), processes.start('c', a.addresses)])
+    const [b, c] = await Promise.all([
+      processes.start('b', a.addresses),
+      processes.start('c', a.addresses)
+    ])
     await acquainted([a, b, c])
     return [a, b, c]
   }
@@ -73,5 +76,6 @@ test('small gets continue beside values of 1 MiB, and all nodes have these after
     [PLAIN_VALUE_BYTES - 5, undefined],
     [PLAIN_VALUE_BYTES - 4, 'VALUE_TOO_LARGE']
   ] as const
-  for (const [length, code] of sizes) assert.equal(await set(again[0], 'size', 'x'.repeat(length)), code)
+  for (const [length, code] of sizes)
+    assert.equal(await set(again[0], 'size', 'x'.repeat(length)), code)
 })

@@ -76,7 +76,13 @@ try {
 /** Returns the output. @throws AssertionError if the command fails */
 function run(cwd: string, command: string, ...words: string[]): string {
   console.log(`── ${relative(folder, cwd) || '.'}: ${command} ${words.join(' ')}`)
-  const options = { cwd, env: ENVIRONMENT, encoding: 'utf8', timeout: LIMIT_MS, maxBuffer: 2 ** 26 } as const
+  const options = {
+    cwd,
+    env: ENVIRONMENT,
+    encoding: 'utf8',
+    timeout: LIMIT_MS,
+    maxBuffer: 2 ** 26
+  } as const
   const { status, error, stdout, stderr } = spawnSync(command, words, options)
   assert.equal(status, 0, `${command} failed: ${error?.message ?? ''}\n${stdout}${stderr}`)
   return stdout
@@ -145,8 +151,14 @@ function checkFromTarball(home: string, tarball: string): void {
 function checkWeight(home: string): void {
   const needless = [`${INSTALLED}/dist/**/*.map`, 'node_modules/{fastify,prom-client}']
   assert.deepEqual(globSync(needless, { cwd: home }), [])
-  assert.match(readFileSync(join(home, INSTALLED, 'dist/chunks/LICENSES.txt'), 'utf8'), /^── cborg$/m)
-  assert.match(readFileSync(join(home, INSTALLED, 'dist/program/LICENSES.txt'), 'utf8'), /^── fastify$/m)
+  assert.match(
+    readFileSync(join(home, INSTALLED, 'dist/chunks/LICENSES.txt'), 'utf8'),
+    /^── cborg$/m
+  )
+  assert.match(
+    readFileSync(join(home, INSTALLED, 'dist/program/LICENSES.txt'), 'utf8'),
+    /^── fastify$/m
+  )
 }
 
 /** The links of the installed manual lead somewhere, and the tests that it tells readers to save pass. */
@@ -156,12 +168,15 @@ function checkManual(home: string): void {
     if (!existsSync(join(installed, path))) return undefined
     return path.endsWith('.md') ? readFileSync(join(installed, path), 'utf8') : ''
   }
-  const pages = globSync('{*.md,{benchmarks,docs,examples,packages,sandbox}/**/*.md}', { cwd: installed })
+  const pages = globSync('{*.md,{benchmarks,docs,examples,packages,sandbox}/**/*.md}', {
+    cwd: installed
+  })
   assertNone(pages.flatMap((page) => checkLinks(page, read(page)!, read)))
 
   writeFileSync(join(home, 'seats.ts'), pageOf('docs/build/classes.md').blocks[0]!.text)
   const tests = pageOf('docs/build/testing.md').blocks.filter(({ language }) => language === 'js')
-  for (const [at, { text }] of tests.entries()) writeFileSync(join(home, `manual-${at}.test.mjs`), text)
+  for (const [at, { text }] of tests.entries())
+    writeFileSync(join(home, `manual-${at}.test.mjs`), text)
   runTests(home, 'node', '--test', '--test-concurrency=1', 'manual-*.test.mjs')
 }
 
@@ -172,7 +187,10 @@ function checkLintThread(home: string): void {
     const node = await createNode({ n: 1, r: 1, w: 1 })
     console.log((await node.put('key', { code: process.argv[1] })).warnings)
     await node.stop()`
-  assert.match(run(home, 'node', '--input-type=module', '--eval', program, code), /changes globalThis/)
+  assert.match(
+    run(home, 'node', '--input-type=module', '--eval', program, code),
+    /changes globalThis/
+  )
   assert.ok(existsSync(join(home, INSTALLED, 'dist/program/lint-thread.mjs')))
 }
 
@@ -196,7 +214,10 @@ function checkStart(home: string): void {
   )
   const urls = output.split('\n').filter((line) => line !== '')
   // It takes about 690 if npm installs `uint8arrays` once for each package of libp2p (DEPENDENCIES.md).
-  assert.ok(urls.length < 660, `a visiting node loads ${urls.length} modules, which makes its start slow`)
+  assert.ok(
+    urls.length < 660,
+    `a visiting node loads ${urls.length} modules, which makes its start slow`
+  )
   const loaded = urls
     .filter(isOwn)
     .map((url) => readFileSync(new URL(url), 'utf8'))
@@ -227,7 +248,10 @@ function checkCompileCache(home: string): void {
   assert.equal(dirname(cacheOf('node', 'start.js', chosen)), chosen)
   assert.equal(dirname(cacheOf(`NODE_COMPILE_CACHE=${chosen}`, 'node', 'start.js')), chosen)
   assert.equal(cacheOf('NODE_DISABLE_COMPILE_CACHE=1', 'node', 'start.js'), 'none')
-  assert.equal(cacheOf('node', '--permission', '--allow-fs-read=*', '--allow-net', 'start.js'), 'none')
+  assert.equal(
+    cacheOf('node', '--permission', '--allow-fs-read=*', '--allow-net', 'start.js'),
+    'none'
+  )
   assert.equal(cacheOf('node', bundle(home, 'start.js')), 'none')
   assert.ok(!existsSync(cache))
 
@@ -299,7 +323,10 @@ function bundle(home: string, file: string): string {
 function checkBundles(home: string): void {
   const page = pageOf('docs/build/shipping.md')
   for (const name of NATIVE)
-    assert.ok(page.text.includes(`\`${name}@${manifest.dependencies[name]}\``), `the version of ${name}`)
+    assert.ok(
+      page.text.includes(`\`${name}@${manifest.dependencies[name]}\``),
+      `the version of ${name}`
+    )
   const [, ...command] = commandsOf(sectionWith(page, 'esbuild app.js'))[0]!.split(' ')
   cpSync(join(ROOT, 'test/shipping/program.ts'), join(home, 'program.ts'))
   writeFileSync(join(home, 'app.js'), "import './program.ts'")
@@ -325,7 +352,10 @@ function checkBundles(home: string): void {
   }
   const banner =
     "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);"
-  assert.deepEqual(ship(home, 'app.mjs', `--banner:js=${banner}`), { data: 'works', compiler: 'works' })
+  assert.deepEqual(ship(home, 'app.mjs', `--banner:js=${banner}`), {
+    data: 'works',
+    compiler: 'works'
+  })
 }
 
 function checkEntries(home: string): void {

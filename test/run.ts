@@ -49,14 +49,17 @@ if (asked.includes('long') || asked.includes('release'))
   execFileSync(process.execPath, [LAUNCHER, '--version'])
 
 const interruption = new AbortController()
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => interruption.abort())
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
+  process.once(signal, () => interruption.abort())
 
 const results: Result[] = []
 const running = new Set<Job>()
 const progress = setInterval(() => {
   const names = [...running].map(({ name }) => name).join(', ')
   const minutes = Math.round(process.uptime() / 60)
-  console.log(`${minutes} min: ${results.length} of ${jobs.length} done; running ${names.slice(0, 160)}`)
+  console.log(
+    `${minutes} min: ${results.length} of ${jobs.length} done; running ${names.slice(0, 160)}`
+  )
 }, PROGRESS_MS)
 
 await sideBySide(jobs, interruption.signal, async (job) => {
@@ -77,7 +80,8 @@ const { text, hasPassed } = summarize(results, {
 })
 if (flags.costs) console.log(costsOf(results))
 console.log(text)
-if (results.every(({ failures }) => failures.length === 0)) rmSync(logs, { recursive: true, force: true })
+if (results.every(({ failures }) => failures.length === 0))
+  rmSync(logs, { recursive: true, force: true })
 process.exitCode = hasPassed ? 0 : 1
 
 function orUsage<T>(read: () => T): T {

@@ -59,7 +59,8 @@ const LATEST: Shipped = { write: ({ put, name }) => put({ value: name }), expect
 const ROWS: Shipped = { apart: '2m', read: async ({ get }) => (await get()).length, expected: 2 }
 const TRACKER: Shipped = {
   write: ({ get, name }) => get({ name }),
-  read: async ({ get }) => (await get({ name: 'new' })).map(({ peer }: { peer: string }) => peer).sort(),
+  read: async ({ get }) =>
+    (await get({ name: 'new' })).map(({ peer }: { peer: string }) => peer).sort(),
   expected: BOTH
 }
 const TOPIC: Shipped = {
@@ -94,7 +95,9 @@ const SHIPPED: Readonly<Record<string, Shipped>> = {
   'examples/names/name.aso.js': {
     value: { holder: 'ann' },
     write: ({ node, name }) =>
-      node.as('ann').put(KEY, { value: name === 'west' ? { address: name } : { renew: true }, update: true }),
+      node
+        .as('ann')
+        .put(KEY, { value: name === 'west' ? { address: name } : { renew: true }, update: true }),
     async read({ get }) {
       const { address, until, changedAt } = await get()
       return [address, until - changedAt > 30 * 24 * 60 * MINUTE]
@@ -112,12 +115,16 @@ const SHIPPED: Readonly<Record<string, Shipped>> = {
   'examples/recursive-get/recursive-get.aso.js': {
     value: { entries: { old: 'nowhere' } },
     write: ({ put, name }) => put(name === 'west' ? { name: 'old', key: null } : { value: name }),
-    read: async ({ get, network }) => [await get(), keysOf(Object.fromEntries(stateOf(network).entries))],
+    read: async ({ get, network }) => [
+      await get(),
+      keysOf(Object.fromEntries(stateOf(network).entries))
+    ],
     expected: [{ value: 'east' }, []]
   },
   'examples/replica-monitor/replica-monitor.aso.js': {
     // The east only ticks. It does so late, so that its version is the later one.
-    write: async ({ put, name, node }) => (name === 'west' ? put({ value: name }) : node.pause(11 * MINUTE)),
+    write: async ({ put, name, node }) =>
+      name === 'west' ? put({ value: name }) : node.pause(11 * MINUTE),
     apart: '12m',
     read: async ({ get }) => [await get(), keysOf(await get('replicas'))],
     expected: ['west', NODES]
@@ -208,7 +215,11 @@ const SHIPPED: Readonly<Record<string, Shipped>> = {
     adapt: (code) => code.replace('r: 2, w: 4', 'r: 1, w: 1'),
     value: { gets: 999 },
     write: ({ get }) => get(),
-    read: async ({ get, network }) => [await get(), stateOf(network).gets, stateOf(network).replication.n],
+    read: async ({ get, network }) => [
+      await get(),
+      stateOf(network).gets,
+      stateOf(network).replication.n
+    ],
     expected: ['Hello world!', 1_002, 7]
   },
   'docs/build/objects/guarding.md this.owner': {
@@ -262,14 +273,25 @@ const OTHERS: Readonly<Record<string, string>> = {
 }
 
 test('every file of an object has a row, or a reason to have none', () => {
-  const files = globSync('{examples,packages/*/*/{src,template,experiments}}/**/*.aso.{js,ts}', { cwd: ROOT })
-  const listed = [...Object.keys(SHIPPED), ...Object.keys(OTHERS)].filter((name) => !name.includes(' '))
+  const files = globSync('{examples,packages/*/*/{src,template,experiments}}/**/*.aso.{js,ts}', {
+    cwd: ROOT
+  })
+  const listed = [...Object.keys(SHIPPED), ...Object.keys(OTHERS)].filter(
+    (name) => !name.includes(' ')
+  )
   assert.deepEqual(files.map((file) => file.replaceAll(sep, '/')).sort(), listed.sort())
 })
 
 for (const [source, shipped] of Object.entries(SHIPPED))
   test(`after a partition: ${source}`, async () => {
-    const { value, isCreatedApart, write, apart = '11m', read = ({ get }) => get(), expected } = shipped
+    const {
+      value,
+      isCreatedApart,
+      write,
+      apart = '11m',
+      read = ({ get }) => get(),
+      expected
+    } = shipped
     const shown = await codeOf(source)
     const code = shipped.adapt?.(shown) ?? shown
     const object = {
@@ -379,7 +401,8 @@ async function codeOf(source: string): Promise<string> {
   const [, path, word] = /^(\S+) (.+)$/.exec(source) ?? []
   if (path === undefined) return readObject(join(ROOT, source))
   const { text } =
-    pageOf(path).blocks.find((block) => block.text.includes(word!)) ?? assert.fail(`no block has ${word}`)
+    pageOf(path).blocks.find((block) => block.text.includes(word!)) ??
+    assert.fail(`no block has ${word}`)
   if (!text.includes('import ')) return /`(export default.*?)`/s.exec(text)?.[1] ?? text
   return stripTypeScriptTypes(text.replace(/^import .*$/m, ''))
 }

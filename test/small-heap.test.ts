@@ -28,7 +28,11 @@ async function start(t: TestContext, folder: string) {
 
 test('a node imports and exports versions with a million parts each', async (t) => {
   const { node, http, importing } = await start(t, temporaryFolder(t))
-  const values = [listOf('{"$bytes":""}', 1_040_000), listOf('{}', 1_040_000), listOf('[[[]]]', 340_000)]
+  const values = [
+    listOf('{"$bytes":""}', 1_040_000),
+    listOf('{}', 1_040_000),
+    listOf('[[[]]]', 340_000)
+  ]
   const body = `{"key":"k","versions":[${values.map((value) => `{"value":${value}}`)}]}`
   assert.equal(await importing(body), 200)
   const exported = await (await fetch(`${http}/v1/export`)).text()
@@ -55,7 +59,10 @@ test('halley export writes an object whose JSON takes 70 MB', async (t) => {
 test('a node imports an instance with a million parts', async (t) => {
   const folder = temporaryFolder(t)
   const { node, http, importing } = await start(t, folder)
-  writeFileSync(join(folder, 'bag.js'), 'export default class Bag { items = []; size() { return 0 } }')
+  writeFileSync(
+    join(folder, 'bag.js'),
+    'export default class Bag { items = []; size() { return 0 } }'
+  )
   await halley(t, folder, 'deploy', 'bag.js', '--no-save', '--node', http).succeeds()
   for (const item of ['{}', '{"$bytes":""}'])
     assert.equal(
@@ -76,7 +83,8 @@ test('a node answers 240 gets of a megabyte that arrive together', async (t) => 
   let answers = 0
   socket.onmessage = () => ++answers === 240 && resolve()
   socket.onclose = () => resolve()
-  for (let id = 0; id < 240; id++) socket.send(JSON.stringify({ id, method: 'GET', path: '/v1/objects/k' }))
+  for (let id = 0; id < 240; id++)
+    socket.send(JSON.stringify({ id, method: 'GET', path: '/v1/objects/k' }))
   await promise
   assert.equal(answers, 240)
   await node.stop()
@@ -97,7 +105,16 @@ test('a node counts index entries, and holds presences, with thousands of parts 
   const value = `{"tags":[${[...Array(50).keys()]}],"parts":${parts}}`
   for (let id = 0; id < 8; id++)
     assert.equal(await importing(`{"key":"hall/${id}","ordered":true,"value":${value}}`), 200)
-  const count = ['index', 'hall', 'all', '--count', '--filter', '{"tags":{"gte":0}}', '--node', http]
+  const count = [
+    'index',
+    'hall',
+    'all',
+    '--count',
+    '--filter',
+    '{"tags":{"gte":0}}',
+    '--node',
+    http
+  ]
   assert.match((await halley(t, folder, ...count).result()).out, /^400\b/)
 
   const socket = new WebSocket(`${http.replace('http', 'ws')}/v1/socket`)
@@ -149,7 +166,10 @@ test('a command refuses a file that is too large for its limit, or for the heap'
     ['lab run protocol.yaml', /large.js is too large/],
     ['lab run importing.yaml', /spaces.js is too large/],
     ['lab run churn.yaml', /trace does not fit into memory/],
-    [`import export.jsonl --node 127.0.0.1:${await freePort()}`, /line 1: it does not fit into memory/],
+    [
+      `import export.jsonl --node 127.0.0.1:${await freePort()}`,
+      /line 1: it does not fit into memory/
+    ],
     ['lab why .', /does not fit into memory/]
   ] as const)
     assert.match((await halley(t, folder, ...command.split(' ')).result()).err, message)

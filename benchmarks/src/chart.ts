@@ -32,7 +32,10 @@ export function drawCalls(costs: readonly Cost[]): string {
     const drawnPairs = pairs.flatMap(({ load, bars }, row) => {
       const pairTop = top + TITLE_HEIGHT + row * PAIR_HEIGHT
       const drawnBars = bars.flatMap(({ label, fill, rate }, system) => {
-        const [y, width] = [pairTop + system * (BAR_HEIGHT + 2), Math.round((LONGEST_BAR * rate) / highest)]
+        const [y, width] = [
+          pairTop + system * (BAR_HEIGHT + 2),
+          Math.round((LONGEST_BAR * rate) / highest)
+        ]
         return [
           element('rect', { x: BARS_LEFT, y, width, height: BAR_HEIGHT, fill }),
           text(BARS_LEFT + width + 6, y + 14, label)
@@ -58,19 +61,30 @@ export function drawCalls(costs: readonly Cost[]): string {
 
 function pairOf(name: string, peerName: string, costs: readonly Cost[]) {
   const { halley, peer } = costs.find((cost) => cost.name === name) ?? {}
-  if (halley === undefined || peer === undefined) throw new Error(`The results have no row ${name}.`)
+  if (halley === undefined || peer === undefined)
+    throw new Error(`The results have no row ${name}.`)
   const { load, peer: peerLoad } = CASES[name] as Case
-  const counted = (number: number, noun: string) => `${count(number)} ${noun}${number === 1 ? '' : 's'}`
+  const counted = (number: number, noun: string) =>
+    `${count(number)} ${noun}${number === 1 ? '' : 's'}`
   const caveat = peerLoad?.counters === load.counters ? '' : ', with one object'
   return {
     load: `${counted(load.counters, 'object')}, ${counted(load.clients, 'client')}`,
     bars: [
       { label: `Halley ${count(halley.perSecond)}`, fill: COLOURS.halley, rate: halley.perSecond },
-      { label: `${peerName} ${count(peer.perSecond)}${caveat}`, fill: COLOURS.peer, rate: peer.perSecond }
+      {
+        label: `${peerName} ${count(peer.perSecond)}${caveat}`,
+        fill: COLOURS.peer,
+        rate: peer.perSecond
+      }
     ]
   }
 }
 
-function text(x: number, y: number, content: string, style: SvgElement['attributes'] = {}): SvgElement {
+function text(
+  x: number,
+  y: number,
+  content: string,
+  style: SvgElement['attributes'] = {}
+): SvgElement {
   return element('text', { x, y, ...style }, [content])
 }

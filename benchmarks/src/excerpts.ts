@@ -19,7 +19,14 @@ export const EXCERPTS: Readonly<Record<string, Excerpt>> = {
   'swarm-bytes': {},
   dht: {
     rows: /^[\w-]+$/,
-    columns: ['get p50, ms', 'put p50, ms', 'gets a second', 'puts a second', 'a put is', 'MB a node']
+    columns: [
+      'get p50, ms',
+      'put p50, ms',
+      'gets a second',
+      'puts a second',
+      'a put is',
+      'MB a node'
+    ]
   },
   unseen: {},
   crdt: {},

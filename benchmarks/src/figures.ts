@@ -42,16 +42,25 @@ export function mediansOf<Name extends string>(
   ...names: Name[]
 ): Medians<Name> {
   const each = (part: keyof Spread) =>
-    Object.fromEntries(names.map((name) => [name, spreadOf(rounds.map((round) => round[name]))[part]]))
+    Object.fromEntries(
+      names.map((name) => [name, spreadOf(rounds.map((round) => round[name]))[part]])
+    )
   return { ...each('median'), plusMinus: each('plusMinus'), wide: each('wide') } as Medians<Name>
 }
 
 /** Such as `120 ± 14`. */
-export function showMedian<Name extends string>(medians: Medians<NoInfer<Name>>, name: Name): string {
+export function showMedian<Name extends string>(
+  medians: Medians<NoInfer<Name>>,
+  name: Name
+): string {
   return withSpread(medians[name], medians.plusMinus?.[name], medians.wide?.[name])
 }
 
-export function withSpread(value: number | undefined, plusMinus = 0, wide?: Spread['wide']): string {
+export function withSpread(
+  value: number | undefined,
+  plusMinus = 0,
+  wide?: Spread['wide']
+): string {
   if (wide !== undefined) return `${count(value)} (${wide.map(count).join('–')})`
   return plusMinus > 0 ? `${count(value)} ± ${count(plusMinus)}` : count(value)
 }
@@ -120,12 +129,16 @@ export function tableOfRecords(records: readonly Record<string, Cell>[]): string
 
 /** A Markdown table whose columns are aligned, so that it is also readable in a terminal. */
 export function table(heads: readonly string[], rows: readonly (readonly Cell[])[]): string {
-  const texts = rows.map((row) => row.map((cell) => (typeof cell === 'string' ? cell : count(cell))))
+  const texts = rows.map((row) =>
+    row.map((cell) => (typeof cell === 'string' ? cell : count(cell)))
+  )
   const widths = heads.map((head, at) =>
     Math.max(3, head.length, ...texts.map((row) => row[at]?.length ?? 0))
   )
   const line = (cells: readonly string[]): string =>
     `| ${cells.map((cell, at) => (at === 0 ? cell.padEnd(widths[at]!) : cell.padStart(widths[at]!))).join(' | ')} |`
-  const rule = widths.map((width, at) => (at === 0 ? '-'.repeat(width) : `${'-'.repeat(width - 1)}:`))
+  const rule = widths.map((width, at) =>
+    at === 0 ? '-'.repeat(width) : `${'-'.repeat(width - 1)}:`
+  )
   return [line(heads), line(rule), ...texts.map(line)].join('\n')
 }

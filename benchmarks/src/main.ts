@@ -24,7 +24,9 @@ const wanted = words.map((word) => {
 const isHelp = wanted.some(({ name }) => name === '--help' || name === '-h' || name === 'help')
 const isPage = wanted.length === 1 && wanted[0]?.name === 'page'
 const unknown = wanted.filter(({ name }) => !Object.hasOwn(SUITES, name))
-const needless = wanted.filter(({ name, input }) => input !== undefined && SUITES[name]?.input === undefined)
+const needless = wanted.filter(
+  ({ name, input }) => input !== undefined && SUITES[name]?.input === undefined
+)
 
 // An orderly exit resumes the paused networks. Their workers then notice that the parent is gone, and exit.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
@@ -34,15 +36,20 @@ else if (isPage) await renewPage()
 else if (unknown.length > 0) {
   const names = unknown.map(({ name }) => name).join(', ')
   refuse(`There is no suite ${names}. The suites are ${Object.keys(SUITES).join(', ')}.`)
-} else if (needless.length > 0) refuse(`${needless.map(({ name }) => name).join(', ')} takes no input.`)
+} else if (needless.length > 0)
+  refuse(`${needless.map(({ name }) => name).join(', ')} takes no input.`)
 else if (wanted.length === 1) await run(wanted[0]!.name, wanted[0]!.input)
 else for (const word of words) await runApart(word)
 
 /** Runs a suite in a process of its own, so that neither its failure nor its heap affects the next suite. */
 async function runApart(word: string): Promise<void> {
-  const child = spawn(process.execPath, [import.meta.filename, word, ...(isShort ? ['--short'] : [])], {
-    stdio: 'inherit'
-  })
+  const child = spawn(
+    process.execPath,
+    [import.meta.filename, word, ...(isShort ? ['--short'] : [])],
+    {
+      stdio: 'inherit'
+    }
+  )
   const stop = () => child.kill()
   process.once('exit', stop)
   const [status] = await once(child, 'exit')
@@ -70,7 +77,8 @@ async function run(name: string, input: string | undefined): Promise<void> {
     result = await suite.bench(input, isShort)
   } catch (error) {
     // Suites throw these errors for invalid input. Other errors end the program with a stack trace.
-    if (!(error instanceof RangeError) && (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    if (!(error instanceof RangeError) && (error as NodeJS.ErrnoException).code !== 'ENOENT')
+      throw error
     return refuse((error as Error).message)
   }
   const isKept = !isShort && !isPart?.(input)
@@ -90,7 +98,10 @@ async function run(name: string, input: string | undefined): Promise<void> {
 async function busy(): Promise<number> {
   const times = () => {
     const all = cpus().map(({ times }) => times)
-    return { all: sum(all.flatMap((one) => Object.values(one))), idle: sum(all.map(({ idle }) => idle)) }
+    return {
+      all: sum(all.flatMap((one) => Object.values(one))),
+      idle: sum(all.map(({ idle }) => idle))
+    }
   }
   const before = times()
   await setTimeout(1_000 * BUSY_SECONDS)

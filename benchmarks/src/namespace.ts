@@ -12,7 +12,8 @@ export function isolated(): boolean {
   if (process.env[INSIDE] !== '1') return false
   execFileSync('ip', ['link', 'set', 'lo', 'up'])
   const others = Object.keys(networkInterfaces()).filter((name) => name !== 'lo')
-  if (others.length > 0) throw new Error(`nothing is run where there is a network: ${others.join(', ')}`)
+  if (others.length > 0)
+    throw new Error(`nothing is run where there is a network: ${others.join(', ')}`)
   return true
 }
 
@@ -20,7 +21,9 @@ export function isolated(): boolean {
 export function enterNamespace(): number {
   const asRoot = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']
   const namespace = [...asRoot, '--net', '--mount', '--pid', '--fork', '--kill-child']
-  const tried = spawnSync('unshare', [...namespace, 'ip', 'link', 'set', 'lo', 'up'], { encoding: 'utf8' })
+  const tried = spawnSync('unshare', [...namespace, 'ip', 'link', 'set', 'lo', 'up'], {
+    encoding: 'utf8'
+  })
   if (tried.status !== 0) {
     const why = tried.error?.message ?? tried.stderr.trim()
     console.error(
@@ -28,9 +31,13 @@ export function enterNamespace(): number {
     )
     return 1
   }
-  const { status } = spawnSync('unshare', [...namespace, process.execPath, ...process.argv.slice(1)], {
-    env: { ...process.env, [INSIDE]: '1' },
-    stdio: 'inherit'
-  })
+  const { status } = spawnSync(
+    'unshare',
+    [...namespace, process.execPath, ...process.argv.slice(1)],
+    {
+      env: { ...process.env, [INSIDE]: '1' },
+      stdio: 'inherit'
+    }
+  )
   return status ?? 1
 }

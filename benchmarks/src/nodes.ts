@@ -4,7 +4,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Client, createClient, type User } from '@halley/client'
 import { Cluster } from '../../test/force/cluster.ts'
-import { acquainted, Processes, type Started, type Surroundings } from '../../test/force/processes.ts'
+import {
+  acquainted,
+  Processes,
+  type Started,
+  type Surroundings
+} from '../../test/force/processes.ts'
 import { classCode } from '../../test/support/class-code.ts'
 import { eventually, LIMIT_MS } from '../../test/support/wait.ts'
 
@@ -14,7 +19,8 @@ export const ALONE = ['--n', '1', '--r', '1', '--w', '1']
 /** The token that a suite's own requests carry. Nodes without tokens ignore it. */
 export const OPERATOR = 'o'.repeat(32)
 
-export const temporaryFolder = (parent = tmpdir()) => mkdtempDisposable(join(parent, 'halley-bench-'))
+export const temporaryFolder = (parent = tmpdir()) =>
+  mkdtempDisposable(join(parent, 'halley-bench-'))
 
 export interface Setup {
   readonly flags?: readonly string[]
@@ -43,15 +49,23 @@ export async function startNodes(
   const all: Started[] = []
   while (all.length < count) {
     const place = { flags: [], hasAllWorkers: true, ...(await placeNode?.()) }
-    all.push(await processes.start(`n${all.length}`, all[0]?.addresses, [...words, ...place.flags], place))
+    all.push(
+      await processes.start(`n${all.length}`, all[0]?.addresses, [...words, ...place.flags], place)
+    )
   }
   await acquainted(all, OPERATOR)
   const url = (at = 0): string => (all[at % count] as Started).http
-  for (const [name, source] of Object.entries(classes)) await deploy(url(), name, await classCode(source))
+  for (const [name, source] of Object.entries(classes))
+    await deploy(url(), name, await classCode(source))
   const opened = starting.move()
   /** A new client of one node. It is closed with the nodes. */
   const connect = (at: number, token = OPERATOR, user?: User): Client => {
-    const client = createClient({ nodes: url(at), token, timeoutMs: LIMIT_MS, ...(user && { user }) })
+    const client = createClient({
+      nodes: url(at),
+      token,
+      timeoutMs: LIMIT_MS,
+      ...(user && { user })
+    })
     return opened.adopt(client, () => client.close())
   }
   const clients: Client[] = []
@@ -89,7 +103,10 @@ export async function deploy(url: string, name: string, code: string): Promise<v
 
 /** Makes a request as the operator, and returns the JSON of its response. @throws Error unless it succeeds */
 export async function ask<T>(url: string, method = 'GET', body?: object): Promise<T> {
-  const headers = { authorization: `Bearer ${OPERATOR}`, ...(body && { 'content-type': 'application/json' }) }
+  const headers = {
+    authorization: `Bearer ${OPERATOR}`,
+    ...(body && { 'content-type': 'application/json' })
+  }
   const answer = await fetch(url, { method, headers, body: JSON.stringify(body) })
   if (!answer.ok) throw new Error(`${method} ${url}: ${await answer.text()}`)
   return (await answer.json()) as T

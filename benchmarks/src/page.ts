@@ -33,13 +33,18 @@ export async function renewPage(root = ROOT): Promise<void> {
     if (written === undefined) continue
     const title = `## ${heading}`
     const page =
-      pages.find(({ sections }) => sections.has(title)) ?? pages.find(({ path }) => path === pathOf(home))
+      pages.find(({ sections }) => sections.has(title)) ??
+      pages.find(({ path }) => path === pathOf(home))
     const shown = (await load()).show(written.result)
     const caption = measured(name, written)
     page?.sections.set(title, [title, shown, caption].join('\n\n'))
     for (const [marker, excerpt] of Object.entries(EXCERPTS))
       if ((excerpt.suite ?? marker) === name)
-        manual = withTable(manual, `<!-- ${marker} -->\n\n`, `${excerptOf(shown, excerpt)}\n\n${caption}`)
+        manual = withTable(
+          manual,
+          `<!-- ${marker} -->\n\n`,
+          `${excerptOf(shown, excerpt)}\n\n${caption}`
+        )
   }
   writeFileSync(join(root, MANUAL), manual)
   for (const { path, sections } of pages)
@@ -52,7 +57,8 @@ export async function renewPage(root = ROOT): Promise<void> {
 /** Replaces the first table that follows `marker` directly. @throws Error if there is none */
 function withTable(page: string, marker: string, table: string): string {
   const place = new RegExp(marker + TABLE, 'm')
-  if (!place.test(page)) throw new Error(`no table with "npm run bench" below it follows "${marker}"`)
+  if (!place.test(page))
+    throw new Error(`no table with "npm run bench" below it follows "${marker}"`)
   return page.replace(place, () => marker + table)
 }
 
@@ -71,7 +77,8 @@ function sectionsOf(path: string): Map<string | undefined, string> {
 
 function measured(name: string, written: Written): string {
   const { memoryBytes, node } = written.machine
-  const suite = written.input === undefined || SUITES[name]?.isMerged ? name : `${name}=${written.input}`
+  const suite =
+    written.input === undefined || SUITES[name]?.isMerged ? name : `${name}=${written.input}`
   return `_\`npm run bench -- ${suite}\`: ${written.at.slice(0, 10)}, ${machineOf(written)}, ${Math.round(memoryBytes / 1e9)} GB, Node ${node}_`
 }
 

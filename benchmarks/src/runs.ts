@@ -7,7 +7,9 @@ const RUNS = 3
 export type Runs<Result> = readonly [Result, ...Result[]]
 
 /** Makes a suite's `bench` of the function that measures once. */
-export function repeated<Result>(measure: (input: string | undefined, isShort: boolean) => Promise<Result>) {
+export function repeated<Result>(
+  measure: (input: string | undefined, isShort: boolean) => Promise<Result>
+) {
   return async (input?: string, isShort = false): Promise<Runs<Result>> => {
     const runs: [Result, ...Result[]] = [await measure(input, isShort)]
     while (!isShort && runs.length < RUNS) {
@@ -20,7 +22,10 @@ export function repeated<Result>(measure: (input: string | undefined, isShort: b
 }
 
 /** Such as `120 ± 14`, for one figure of each run. */
-export function across<Result>(runs: readonly Result[], of: (run: Result) => number | undefined): string {
+export function across<Result>(
+  runs: readonly Result[],
+  of: (run: Result) => number | undefined
+): string {
   return showRounds(runs.map(of))
 }
 
@@ -35,7 +40,10 @@ export function most<Result>(runs: readonly Result[], of: (run: Result) => numbe
 }
 
 /** The runs of each row of a table. All runs have the same rows. */
-export function byRow<Result, Row>(runs: Runs<Result>, rowsOf: (run: Result) => readonly Row[]): Runs<Row>[] {
+export function byRow<Result, Row>(
+  runs: Runs<Result>,
+  rowsOf: (run: Result) => readonly Row[]
+): Runs<Row>[] {
   const [first, ...others] = runs
   return rowsOf(first).map((row, at) => [row, ...others.map((run) => rowsOf(run)[at] as Row)])
 }

@@ -39,7 +39,8 @@ export function summaryOf({ trips, known, unseen, counters, storm }: Sources): s
   const { nodes, rows, failures } = known.result.networks[0]!
   const { values5, etcd5 } = storm.result.rows
   const roundTrips = (row: string) => (name: string) => {
-    const samples = trips.result.columns.find(({ system, loss }) => system === name && loss === 0)?.rows[row]
+    const samples = trips.result.columns.find(({ system, loss }) => system === name && loss === 0)
+      ?.rows[row]
     return name === 'kad-dht' ? undefined : samples && showTrips(samples)
   }
   const readTime = (name: string) => {
@@ -48,7 +49,9 @@ export function summaryOf({ trips, known, unseen, counters, storm }: Sources): s
   }
   const writeCpu = (name: string) => {
     const row = unseen.result.find(({ system, size }) => system === name && size === UNSEEN_NODES)
-    return row && showRounds(row.putCpuMs) + coldNote(row.coldPutCpuMs[0]) + failedNote(row.failures)
+    return (
+      row && showRounds(row.putCpuMs) + coldNote(row.coldPutCpuMs[0]) + failedNote(row.failures)
+    )
   }
   const changeRate = (name: string) => {
     const cost = counters.result.costs.find((one) => one.name === 'many3')

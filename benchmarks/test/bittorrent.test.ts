@@ -11,10 +11,16 @@ test('answers of a tracker are matched to the request with the same transaction'
   const kind = announcements(1, [Buffer.alloc(8, 9)], swarms, 50)
   const packet = kind.ask(77, 0)
   assert.equal(packet.length, 98)
-  assert.deepEqual([packet.readUInt32BE(8), packet.readUInt32BE(12), packet.readInt32BE(92)], [1, 77, 50])
+  assert.deepEqual(
+    [packet.readUInt32BE(8), packet.readUInt32BE(12), packet.readInt32BE(92)],
+    [1, 77, 50]
+  )
   assert.ok(packet.readUInt16BE(96) >= 1 && packet.readUInt16BE(96) <= 10)
   assert.deepEqual(kind.read(Buffer.from('000000010000004d0000', 'hex')), { transaction: 77 })
-  assert.deepEqual(kind.read(Buffer.from('000000030000004d6e6f', 'hex')), { transaction: 77, fault: 'no' })
+  assert.deepEqual(kind.read(Buffer.from('000000030000004d6e6f', 'hex')), {
+    transaction: 77,
+    fault: 'no'
+  })
 })
 
 test('answers of the DHT are told apart from its own queries', () => {
@@ -28,5 +34,8 @@ test('answers of the DHT are told apart from its own queries', () => {
   assert.deepEqual(read('d1:eli202e4:busye1:t4:ABCD1:y1:ee'), { transaction, fault: 'error' })
   const ping = Buffer.from('d1:ad2:id3:abce1:q4:ping1:t4:WXYZ1:y1:qe', 'latin1')
   assert.equal(kind.read(ping), undefined)
-  assert.match(kind.reply?.(ping)?.toString('latin1') ?? '', /^d1:rd2:id20:.{20}e1:t4:WXYZ1:y1:re$/s)
+  assert.match(
+    kind.reply?.(ping)?.toString('latin1') ?? '',
+    /^d1:rd2:id20:.{20}e1:t4:WXYZ1:y1:re$/s
+  )
 })

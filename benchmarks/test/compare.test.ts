@@ -13,7 +13,9 @@ test('a version is compared with the baseline round by round, so drift cancels o
   assert.match(shown, /after +\| +390 \| +1\.20 \| 1\.20 to 1\.30 \|/)
 })
 
-test('both versions are loaded and measured [release]', { skip: process.platform !== 'linux' }, async () => {
+test('both versions are loaded and measured [release]', {
+  skip: process.platform !== 'linux'
+}, async () => {
   const root = `${import.meta.dirname}/../..`
   const [lines = []] = Object.values(await bench(`${root},${root}`, true))
   assert.deepEqual(

@@ -29,7 +29,10 @@ test('the input names sides, rows and settings in any order', () => {
 })
 
 test('a wrong setting is refused with its cause', () => {
-  assert.throws(() => planOf('size=3', false), /no setting size\. The settings are nodes, keys, bytes/)
+  assert.throws(
+    () => planOf('size=3', false),
+    /no setting size\. The settings are nodes, keys, bytes/
+  )
   assert.throws(() => planOf('writes=20', false), /writes is a number from 0 to 1/)
   for (const word of ['keys=', 'keys=0', 'keys=1.5', 'keys=10k'])
     assert.throws(() => planOf(word, false), /keys is a whole number of at least 1/)
@@ -42,7 +45,11 @@ test('a drift that slows both sides alike changes neither the gain nor its inter
     residentMb: 100,
     failures: {}
   })
-  const lines = [line('before', [1, 4, 1]), line('steady', [0.5, 2, 0.5]), line('erratic', [2, 0.5, 0.5])]
+  const lines = [
+    line('before', [1, 4, 1]),
+    line('steady', [0.5, 2, 0.5]),
+    line('erratic', [2, 0.5, 0.5])
+  ]
   const shown = show([{ ...planOf('values', false).rows[0]!, lines }])
   assert.match(shown, /steady .*\| +2\.00 ±0\.00 \|/)
   assert.match(shown, /erratic .*\| +2\.00 ±[1-9]/)
@@ -68,7 +75,9 @@ test('only right answers count', async (t) => {
   assert.deepEqual([traffic.answered, traffic.failures], [1, { BUSY: 1, 'wrong value': 1 }])
 })
 
-test('both sides are loaded and measured [release]', { skip: process.platform !== 'linux' }, async () => {
+test('both sides are loaded and measured [release]', {
+  skip: process.platform !== 'linux'
+}, async () => {
   const root = `${import.meta.dirname}/../..`
   const result = await bench(`${root},${root},objects,paced`, true)
   const lines = result.flatMap((row) => row.lines)

@@ -44,7 +44,8 @@ const LOAD: Load = {
 
 function filled(valueBytes = 16): Shelf {
   const shelf = new Shelf()
-  for (let at = 0; at < 10; at++) shelf.values.set(`key-${at}`, new Uint8Array(valueBytes).fill(FILL))
+  for (let at = 0; at < 10; at++)
+    shelf.values.set(`key-${at}`, new Uint8Array(valueBytes).fill(FILL))
   return shelf
 }
 

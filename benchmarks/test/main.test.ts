@@ -45,14 +45,17 @@ test('a suite that fails does not keep the next one from running', () => {
 test('each bar of the chart is a rate in the table that the chart cites', () => {
   const read = (path: string) => readFileSync(join(import.meta.dirname, '../..', path), 'utf8')
   const table = read('benchmarks/tables/classes.md').split('\n## ')[1]!
-  const rates = [...read(CHART).matchAll(/>(?:Halley|workerd|etcd) ([\d,]*\d)/g)].map(([, rate]) => rate)
+  const rates = [...read(CHART).matchAll(/>(?:Halley|workerd|etcd) ([\d,]*\d)/g)].map(
+    ([, rate]) => rate
+  )
   assert.equal(rates.length, 12)
   for (const rate of rates) assert.ok(new RegExp(` ${rate} [|±(]`).test(table), rate)
 })
 
 test('the pages on performance, their chart and the README’s table agree with the results; npm run bench -- page renews them', async (t) => {
   const folder = temporaryFolder(t)
-  for (const path of [...PAGES, MANUAL, CHART]) mkdirSync(join(folder, dirname(path)), { recursive: true })
+  for (const path of [...PAGES, MANUAL, CHART])
+    mkdirSync(join(folder, dirname(path)), { recursive: true })
   await renewPage(folder)
   for (const path of [...PAGES, MANUAL, CHART, README]) {
     const committed = readFileSync(join(import.meta.dirname, '../..', path), 'utf8')

@@ -17,7 +17,12 @@ test('a step is slower if it took more CPU time in all rounds but one', () => {
   assert.match(text, /^\| put +\| +120 \| +100 \| +× 1\.2 \|/m)
   assert.match(text, /^Slower: put\.$/m)
   assert.match(show({ title: '', rows: rows.slice(0, 1) }), /^Nothing became slower\.$/m)
-  const empty = { step: 'an empty HTTP server', before: side, now: side, times: [1.4, 1.2, 1.3, 0.9, 1.1] }
+  const empty = {
+    step: 'an empty HTTP server',
+    before: side,
+    now: side,
+    times: [1.4, 1.2, 1.3, 0.9, 1.1]
+  }
   assert.match(show({ title: '', rows: [...rows, empty] }), /^The machine is too busy to tell/m)
 })
 

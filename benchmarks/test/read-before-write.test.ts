@@ -15,7 +15,8 @@ function store() {
       const before = versions.get(key) ?? []
       const covered = new Set(context?.split(','))
       const after = before.filter((version) => !covered.has(String(version)))
-      if (after.length === ALLOWED) throw Object.assign(new Error('too many'), { code: 'SIBLINGS_FULL' })
+      if (after.length === ALLOWED)
+        throw Object.assign(new Error('too many'), { code: 'SIBLINGS_FULL' })
       const mine = next++
       versions.set(key, [...after, mine])
       most = Math.max(most, after.length + 1)

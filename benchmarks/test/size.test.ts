@@ -4,7 +4,8 @@ import { test } from 'node:test'
 import { bench, show } from '../src/suites/size.ts'
 
 test('an input that is no number of keys is refused', async () => {
-  for (const input of ['100k', '10', '2000.5,./filled']) await assert.rejects(bench(input), RangeError)
+  for (const input of ['100k', '10', '2000.5,./filled'])
+    await assert.rejects(bench(input), RangeError)
 })
 
 const ON_LINUX = { skip: process.platform !== 'linux' && 'this machine has no /proc' }

@@ -4,7 +4,15 @@ import { test } from 'node:test'
 import { show } from '../src/suites/soak.ts'
 
 test('old nodes stand beside new ones', () => {
-  const slice = { minute: 1, answered: 9, p50Ms: 4, p99Ms: 80, failures: {}, heapMb: 46, residentMb: 500 }
+  const slice = {
+    minute: 1,
+    answered: 9,
+    p50Ms: 4,
+    p99Ms: 80,
+    failures: {},
+    heapMb: 46,
+    residentMb: 500
+  }
   const text = show({
     minutes: 5,
     perSecond: { passive: 100, active: 50 },

@@ -27,7 +27,9 @@ test('a failure counts as slower than any success', () => {
 
 test('a cluster has recovered where five healthy seconds begin', async () => {
   const recovery = (isBad: (at: number) => boolean) => {
-    const seconds = Array.from({ length: 60 }, (_, at) => (isBad(at) ? second(98, 2) : second(99, 1)))
+    const seconds = Array.from({ length: 60 }, (_, at) =>
+      isBad(at) ? second(98, 2) : second(99, 1)
+    )
     return recoveryAfter(10, { between: async (start, end) => seconds.slice(start, end) }, FULL)
   }
   assert.equal(await recovery((at) => at < 10), 0)

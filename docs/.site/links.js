@@ -15,7 +15,8 @@ export function brokenLinks(folder) {
       const { pathname, hash } = new URL(link, `http://site${page}`)
       const path = decodeURIComponent(pathname).replace(/\/$/, '/index.html')
       const anchor = `id="${decodeURIComponent(hash.slice(1))}"`
-      const isThere = hash === '' ? existsSync(join(folder, path)) : pages.get(path)?.includes(anchor)
+      const isThere =
+        hash === '' ? existsSync(join(folder, path)) : pages.get(path)?.includes(anchor)
       return isThere ? [] : [`${page}: ${link} leads nowhere`]
     })
   )

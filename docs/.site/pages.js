@@ -1,6 +1,14 @@
 // Collects the site's pages: the README, the manual's index, and all that they lead to. They keep their paths, so their links work as in the repository. A
 // source file or a folder that a page links to becomes a page too, since a reader of the site may have no checkout.
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync
+} from 'node:fs'
 import { basename, dirname, extname, join, posix } from 'node:path'
 import { withLinksToReference } from './reference.js'
 
@@ -24,7 +32,8 @@ export function stagePages(root, folder, generated) {
       continue
     }
     const page = pageOf(root, path)
-    const markdown = texts.get(path) ?? withLinksToReference(path, markdownOf(root, path), generated)
+    const markdown =
+      texts.get(path) ?? withLinksToReference(path, markdownOf(root, path), generated)
     const text = markdown.replace(LINK, (whole, _fence, link) => {
       if (link === undefined) return whole
       const target = targetOf(root, posix.join(posix.dirname(page), link))
@@ -56,7 +65,8 @@ function markdownOf(root, path) {
   const file = join(root, path)
   if (statSync(file).isDirectory()) {
     const shown = readdirSync(file).filter(
-      (name) => existsSync(join(file, name, 'README.md')) || /\.(?:ya?ml|service)$|^Dockerfile$/.test(name)
+      (name) =>
+        existsSync(join(file, name, 'README.md')) || /\.(?:ya?ml|service)$|^Dockerfile$/.test(name)
     )
     return `# ${path}\n\n${shown.map((name) => `- [${name}](${name})`).join('\n')}\n`
   }

@@ -13,11 +13,17 @@ export function withLinksToReference(path, text, generated) {
   const linked = text.replace(NAMED, (whole, start, name, section) => {
     const page = generated.find((one) => one.section === section)
     const id = [name, `start${name}`].find((one) => page?.text.includes(`<a id="${one}">`))
-    return page === undefined || id === undefined ? whole : `${start}${posix.basename(page.path)}#${id})`
+    return page === undefined || id === undefined
+      ? whole
+      : `${start}${posix.basename(page.path)}#${id})`
   })
   if (path !== INDEX) return linked
   return linked.replace(/^## (.+)$/gm, (heading, title) => {
-    const page = generated.find(({ section }) => section === title.toLowerCase().replaceAll('/', ''))
-    return page === undefined ? heading : `${heading}\n\n**[Full reference](${posix.basename(page.path)})**`
+    const page = generated.find(
+      ({ section }) => section === title.toLowerCase().replaceAll('/', '')
+    )
+    return page === undefined
+      ? heading
+      : `${heading}\n\n**[Full reference](${posix.basename(page.path)})**`
   })
 }

@@ -19,7 +19,9 @@ export async function runExample(print: Print): Promise<void> {
   const code = await readFile(new URL('./access-log.aso.js', import.meta.url), 'utf8')
   await withNodes(3, async (nodes) => {
     const [alice, bob, carol] = nodes
-    const names = new Map([alice, bob, carol].map((node, at) => [node!.id, ['alice', 'bob', 'carol'][at]]))
+    const names = new Map(
+      [alice, bob, carol].map((node, at) => [node!.id, ['alice', 'bob', 'carol'][at]])
+    )
     const readBy = (reads: readonly Read[]) => reads.map(({ who }) => names.get(who)).join(', ')
     const ask = async (key: string, node = alice!): Promise<Log> =>
       (await node.get(key, { payload: { log: true } as Value })).value as unknown as Log

@@ -55,7 +55,10 @@ test('only the owner sees the log, changes the value, and deletes it', async () 
   const [owner, other] = network.nodes
   await owner!.put('letter', { code, value: { value: 'read me' } })
   assert.equal(await logOf(other!), null)
-  assert.equal(await codeOf(other!.put('letter', { value: { value: 'a fake' }, update: true })), 'REFUSED')
+  assert.equal(
+    await codeOf(other!.put('letter', { value: { value: 'a fake' }, update: true })),
+    'REFUSED'
+  )
   assert.equal(await codeOf(other!.delete('letter')), 'REFUSED')
   await owner!.put('letter', { value: { value: 'read this' }, update: true })
   assert.equal((await other!.get('letter')).value, 'read this')

@@ -6,13 +6,20 @@ import type Account from './account.ts'
 const TURNS = 10
 
 const TOOLS: OpenAI.ChatCompletionTool[] = [
-  { type: 'function', function: { name: 'invoices', description: 'Lists the invoices of the customer.' } },
+  {
+    type: 'function',
+    function: { name: 'invoices', description: 'Lists the invoices of the customer.' }
+  },
   {
     type: 'function',
     function: {
       name: 'refund',
       description: 'Refunds an invoice, if a person approves.',
-      parameters: { type: 'object', properties: { invoice: { type: 'string' } }, required: ['invoice'] }
+      parameters: {
+        type: 'object',
+        properties: { invoice: { type: 'string' } },
+        required: ['invoice']
+      }
     }
   }
 ]
@@ -23,7 +30,11 @@ export default async function agent(question: string) {
   const messages: OpenAI.ChatCompletionMessageParam[] = [{ role: 'user', content: question }]
   for (let turn = 0; turn < TURNS; turn++) {
     comet.progress('thinking')
-    const { choices } = await openai.chat.completions.create({ model: 'gpt-5-mini', messages, tools: TOOLS })
+    const { choices } = await openai.chat.completions.create({
+      model: 'gpt-5-mini',
+      messages,
+      tools: TOOLS
+    })
     const { message } = choices[0]!
     if (!message.tool_calls?.length) return message.content
     messages.push(message)
@@ -41,7 +52,8 @@ async function useTool(call: OpenAI.ChatCompletionMessageToolCall) {
   // The account is the caller's, whatever the model says.
   const account = comet.object<Account>('account', comet.caller.user ?? '')
   if (call.type === 'function' && call.function.name === 'invoices') return account.invoices()
-  if (call.type !== 'function' || call.function.name !== 'refund') throw new Error('there is no such tool')
+  if (call.type !== 'function' || call.function.name !== 'refund')
+    throw new Error('there is no such tool')
   const { invoice } = JSON.parse(call.function.arguments)
   comet.progress(`waiting for the approval to refund ${invoice}`)
   // An approval names its invoice, so one that comes late or twice cannot approve another refund.

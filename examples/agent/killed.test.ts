@@ -15,7 +15,9 @@ import { startModel } from './model.ts'
 
 const fileOf = (name: string) => fileURLToPath(new URL(`${name}.ts`, import.meta.url))
 
-test('the agent continues when leaders are killed, and refunds once', { timeout: 600_000 }, async (t) => {
+test('the agent continues when leaders are killed, and refunds once', {
+  timeout: 600_000
+}, async (t) => {
   const keys: string[][] = []
   const thinking = Promise.withResolvers<void>()
   const model = await startModel((messages, headers) => {
@@ -35,8 +37,19 @@ test('the agent continues when leaders are killed, and refunds once', { timeout:
   const bootstrap: string[] = []
   const nodes = new Map<string, { url: string; kill(): Promise<unknown>; start(): Promise<void> }>()
   for (let at = 0; at < 3; at++) {
-    const [http, listen] = [`127.0.0.1:${await freePort()}`, `/ip4/127.0.0.1/tcp/${await freePort()}`]
-    const words = ['--data', join(folder, `${at}`), '--http', http, '--listen', listen, ...bootstrap]
+    const [http, listen] = [
+      `127.0.0.1:${await freePort()}`,
+      `/ip4/127.0.0.1/tcp/${await freePort()}`
+    ]
+    const words = [
+      '--data',
+      join(folder, `${at}`),
+      '--http',
+      http,
+      '--listen',
+      listen,
+      ...bootstrap
+    ]
     const start = async () => {
       const program = running(t, [
         'start',
@@ -68,7 +81,8 @@ test('the agent continues when leaders are killed, and refunds once', { timeout:
     assert.equal(code, 0, err)
     return out
   }
-  const inspect = async () => JSON.parse(await halley('inspect', 'agent/ticket', '--ordered', '--json'))
+  const inspect = async () =>
+    JSON.parse(await halley('inspect', 'agent/ticket', '--ordered', '--json'))
   await halley('deploy', fileOf('account'), fileOf('agent'))
   const client = createClient({ nodes: urls, timeoutMs: 120_000 })
   t.after(() => client.close())
@@ -79,7 +93,9 @@ test('the agent continues when leaders are killed, and refunds once', { timeout:
   const run = client.workflow<typeof agent>('agent', 'ticket')
   const killLeader = async () => {
     await until(async () => {
-      const health = (await (await fetch(`${liveUrl()}/v1/health`)).json()) as { beforeStop: string[] }
+      const health = (await (await fetch(`${liveUrl()}/v1/health`)).json()) as {
+        beforeStop: string[]
+      }
       return health.beforeStop.length === 0
     }, 'a cluster that can spare a node')
     const { coordinator } = await inspect()
@@ -91,7 +107,8 @@ test('the agent continues when leaders are killed, and refunds once', { timeout:
   const operate = async () => {
     await thinking.promise
     const first = await killLeader()
-    for await (const { value } of run.watch<string>()) if (value?.progress?.endsWith('refund R-2')) break
+    for await (const { value } of run.watch<string>())
+      if (value?.progress?.endsWith('refund R-2')) break
     await first.start()
     await killLeader()
     await run.signal('approve R-2', true)

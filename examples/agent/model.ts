@@ -21,8 +21,13 @@ export async function startModel(
     await onRequest(messages, request.headers)
     const message = { role: 'assistant', content: null, ...answerTo(messages) }
     const finish_reason = 'tool_calls' in message ? 'tool_calls' : 'stop'
-    const completion = { object: 'chat.completion', choices: [{ index: 0, message, finish_reason }] }
-    return response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(completion))
+    const completion = {
+      object: 'chat.completion',
+      choices: [{ index: 0, message, finish_reason }]
+    }
+    return response
+      .writeHead(200, { 'content-type': 'application/json' })
+      .end(JSON.stringify(completion))
   }).listen(0, '127.0.0.1')
   await once(server, 'listening')
   return {
@@ -40,16 +45,23 @@ export async function startModel(
 export function answerTo(messages: Messages): object {
   const use = (name: string, args = {}) => ({
     tool_calls: [
-      { id: `call-${messages.length}`, type: 'function', function: { name, arguments: JSON.stringify(args) } }
+      {
+        id: `call-${messages.length}`,
+        type: 'function',
+        function: { name, arguments: JSON.stringify(args) }
+      }
     ]
   })
   const [listed, refund] = messages.flatMap(({ role, content }) =>
     role === 'tool' ? [JSON.parse(String(content))] : []
   )
   if (listed === undefined) return use('invoices')
-  if (refund?.refunded) return { content: `You were billed twice. I have refunded ${refund.refunded} cents.` }
+  if (refund?.refunded)
+    return { content: `You were billed twice. I have refunded ${refund.refunded} cents.` }
   if (refund ?? listed.error) return { content: `I am sorry: ${(refund ?? listed).error}.` }
   const paid = (listed as Account['bills']).filter(({ isRefunded }) => !isRefunded)
   const twice = paid.find(({ item }, at) => paid.findIndex((other) => other.item === item) < at)
-  return twice ? use('refund', { invoice: twice.invoice }) : { content: 'Your invoices are correct.' }
+  return twice
+    ? use('refund', { invoice: twice.invoice })
+    : { content: 'Your invoices are correct.' }
 }

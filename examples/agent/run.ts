@@ -13,7 +13,9 @@ export async function runExample(print: Print): Promise<void> {
     1,
     async ([node]) => {
       for (const name of ['account', 'agent'])
-        await node!.classes.deploy(name, { code: await readObject(new URL(`./${name}.ts`, import.meta.url)) })
+        await node!.classes.deploy(name, {
+          code: await readObject(new URL(`./${name}.ts`, import.meta.url))
+        })
       for (const item of ['tea', 'pot', 'pot'])
         await node!.object<Account>('account', 'ann').bill(item, 3_000)
 

@@ -45,8 +45,17 @@ export default class Lot {
   offer(title: string, price: number, endsAt: Date) {
     if (this.seller !== null) throw new Refusal('LOT_EXISTS', 'there is a lot with this id already')
     const leftMs = endsAt.getTime() - Date.now()
-    if (title.length > 200 || !Number.isSafeInteger(price) || price < 0 || leftMs <= 0 || leftMs > LONGEST_MS)
-      throw new Refusal('LOT_INVALID', 'a lot has a short title and a whole price, and ends within 30 days')
+    if (
+      title.length > 200 ||
+      !Number.isSafeInteger(price) ||
+      price < 0 ||
+      leftMs <= 0 ||
+      leftMs > LONGEST_MS
+    )
+      throw new Refusal(
+        'LOT_INVALID',
+        'a lot has a short title and a whole price, and ends within 30 days'
+      )
     Object.assign(this, { title, price, endsAt, seller: signedIn(), open: true })
     comet.setTimer('close', { at: endsAt })
   }

@@ -44,7 +44,9 @@ async function auction(network: TestNetwork, print: Print): Promise<void> {
   await page.return()
   for (const user of ['ann', 'ben']) {
     const { bids } = await node.as(user).queries<typeof Lot>('lot').myBids()
-    print(`${user}'s bids: ${bids.map(({ id, amount, status }) => `${id} ${amount} (${status})`).join(', ')}`)
+    print(
+      `${user}'s bids: ${bids.map(({ id, amount, status }) => `${id} ${amount} (${status})`).join(', ')}`
+    )
   }
 }
 

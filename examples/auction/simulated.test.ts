@@ -42,7 +42,8 @@ test('each user watches only their own bids', async () => {
   await lot(node, 'ann', 'vase').bid(20)
   await using ann = lists(node, 'ann').myBids.watch()
   await using ben = lists(node, 'ben').myBids.watch()
-  const next = () => Promise.all([ann, ben].map(async (watch) => (await watch.next()).value?.value?.bids))
+  const next = () =>
+    Promise.all([ann, ben].map(async (watch) => (await watch.next()).value?.value?.bids))
   const vase = (amount: number, status: string) => [{ id: 'vase', title: 'a vase', amount, status }]
   assert.deepEqual(await next(), [vase(20, 'leading'), []])
   await assert.rejects(lot(node, 'ben', 'vase').bid(20), { code: 'BID_TOO_LOW' })

@@ -25,16 +25,22 @@ export default class ChatRoom {
     const { user = '' } = comet.caller
     const key = `${user} ${id}`
     if (!fits(id, 40) || !fits(name, 40) || !fits(text, 1_000))
-      throw new Refusal('MESSAGE_INVALID', 'an id or a name has 1 to 40 characters, and a text 1 to 1,000')
+      throw new Refusal(
+        'MESSAGE_INVALID',
+        'an id or a name has 1 to 40 characters, and a text 1 to 1,000'
+      )
     if (this.messages.some((message) => message.key === key)) return
-    if (this.messages.some((message) => message.name.trim() === name.trim() && message.user !== user))
+    if (
+      this.messages.some((message) => message.name.trim() === name.trim() && message.user !== user)
+    )
       throw new Refusal('NAME_TAKEN', `another user has the name ${name}`)
     this.messages = latest([...this.messages, { key, name, text, user, at: Date.now() }])
   }
 
   onMerge(siblings: Sibling<ChatRoom>[]) {
     const all = new Map<string, Message>()
-    for (const { state } of siblings) for (const message of state.messages) all.set(message.key, message)
+    for (const { state } of siblings)
+      for (const message of state.messages) all.set(message.key, message)
     this.messages = latest([...all.values()])
   }
 }

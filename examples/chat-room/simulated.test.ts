@@ -44,7 +44,13 @@ test('both sides of a partition keep talking, and have all messages afterwards',
   network.heal()
   await advance('2m')
   for (const node of nodes)
-    assert.deepEqual(await heard(node), ['before', 'one here', 'one there', 'two here', 'two there'])
+    assert.deepEqual(await heard(node), [
+      'before',
+      'one here',
+      'one there',
+      'two here',
+      'two there'
+    ])
 })
 
 test('a full room forgets the oldest, and still merges', async () => {
@@ -65,7 +71,8 @@ test('a full room forgets the oldest, and still merges', async () => {
   await fill(there)
   network.heal()
   await advance('2m')
-  for (const { versions } of nonEmpty(network.replicas('chat-room/lobby'))) assert.equal(versions.length, 1)
+  for (const { versions } of nonEmpty(network.replicas('chat-room/lobby')))
+    assert.equal(versions.length, 1)
   const characters = (await heard(there)).join('').length
   assert.ok(characters > 5_000 && characters < 6_000, `${characters}`)
 })
@@ -75,8 +82,12 @@ test('invalid messages are refused, and so is the name of another user', async (
   const node = network.nodes[0]!
   await node.classes.deploy('chat-room', { code })
   await room(node.as('ann')).say('a', 'Ann', 'hello')
-  await assert.rejects(room(node.as('eve')).say('b', ' Ann ', 'a fake'), /another user has the name/)
-  for (const text of [' ', 'x'.repeat(1_001)]) await assert.rejects(say(node, text, 'c'), /1 to 1,000/)
+  await assert.rejects(
+    room(node.as('eve')).say('b', ' Ann ', 'a fake'),
+    /another user has the name/
+  )
+  for (const text of [' ', 'x'.repeat(1_001)])
+    await assert.rejects(say(node, text, 'c'), /1 to 1,000/)
   await room(node.as('eve')).say('a', 'Eve', 'the same id')
   assert.deepEqual(await heard(node), ['hello', 'the same id'])
 })

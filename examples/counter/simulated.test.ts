@@ -8,14 +8,17 @@ const code = await readFile(new URL('./crdt-counter.aso.js', import.meta.url), '
 
 /** The count, which all nodes must agree on. */
 async function count({ nodes }: TestNetwork): Promise<number> {
-  const [first, ...others] = await Promise.all(nodes.map(async (node) => (await node.get('count')).value))
+  const [first, ...others] = await Promise.all(
+    nodes.map(async (node) => (await node.get('count')).value)
+  )
   for (const other of others) assert.equal(other, first)
   return first as number
 }
 
 const add = (node: TestNode, by: number) => node.put('count', { value: { add: by }, update: true })
 /** For a side of a split that may have no copy. */
-const putAndAdd = (node: TestNode, by: number) => node.put('count', { code }).then(() => add(node, by))
+const putAndAdd = (node: TestNode, by: number) =>
+  node.put('count', { code }).then(() => add(node, by))
 
 test('after a split, the counts of both sides are added once', async () => {
   for (const seed of ['1', '2', '3']) {
@@ -41,7 +44,9 @@ test('an update counts without any replica, once the code is put again', async (
   const { nodes, advance } = network
   await putAndAdd(nodes[0]!, 1)
   const homes = network.replicas('count').map(({ node }) => node)
-  const [here, there] = [true, false].map((isHome) => nodes.filter(({ id }) => homes.includes(id) === isHome))
+  const [here, there] = [true, false].map((isHome) =>
+    nodes.filter(({ id }) => homes.includes(id) === isHome)
+  )
   network.partition(here!)
   await advance('30s')
   await putAndAdd(here![0]!, 10)
@@ -79,7 +84,10 @@ test('despite crashes, acknowledged counts are kept, and none is counted twice',
     await advance('2m')
     const total = await count(network)
     neverKnown += unknown
-    assert.ok(total >= acknowledged && total <= acknowledged + unknown, `${acknowledged} ${total} ${unknown}`)
+    assert.ok(
+      total >= acknowledged && total <= acknowledged + unknown,
+      `${acknowledged} ${total} ${unknown}`
+    )
     // Each node adds to its own decimal digit. No digit may exceed that node's number of requests.
     for (let at = 0, left = total; at < nodes.length; at++, left = Math.floor(left / 10))
       assert.ok(left % 10 <= 6)

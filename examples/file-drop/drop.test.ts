@@ -10,10 +10,17 @@ import { createNode } from 'halley-dht'
 test('the sender gives the file only to a peer that knows the code', async (t) => {
   const node = await createNode({ n: 1, r: 1, w: 1, workers: 1 })
   t.after(() => node.stop())
-  const args = [`${import.meta.dirname}/drop.ts`, node.addresses()[0]!, 'send', import.meta.filename]
+  const args = [
+    `${import.meta.dirname}/drop.ts`,
+    node.addresses()[0]!,
+    'send',
+    import.meta.filename
+  ]
   const sender = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
   t.after(() => sender.kill())
-  const { value: code = '' } = await createInterface({ input: sender.stdout })[Symbol.asyncIterator]().next()
+  const { value: code = '' } = await createInterface({ input: sender.stdout })
+    [Symbol.asyncIterator]()
+    .next()
   const [peer] = await node.topics.find(code)
   const ask = async (text: string) => {
     const stream = await node.libp2p.dialProtocol(peer!.multiaddrs, '/drop/1.0.0')
@@ -35,5 +42,8 @@ test('the receiver fails if the stream ends before the file does', async (t) => 
   const code = `${node.id}-secret.4`
   await node.topics.announce(code)
   const args = [`${import.meta.dirname}/drop.ts`, node.addresses()[0]!, 'receive', code]
-  await assert.rejects(promisify(execFile)(process.execPath, args), { code: 1, stderr: /after 3 of 4 bytes/ })
+  await assert.rejects(promisify(execFile)(process.execPath, args), {
+    code: 1,
+    stderr: /after 3 of 4 bytes/
+  })
 })

@@ -11,7 +11,8 @@ if (verb === 'send') {
   await node.libp2p.handle('/drop/1.0.0', async (stream) => {
     const { value: asked } = await stream[Symbol.asyncIterator]().next()
     if (Buffer.from(asked.subarray()).toString() !== code) throw new Error('wrong code')
-    for await (const chunk of createReadStream(argument)) if (!stream.send(chunk)) await stream.onDrain()
+    for await (const chunk of createReadStream(argument))
+      if (!stream.send(chunk)) await stream.onDrain()
     await stream.close()
   })
   await node.topics.announce(code)
@@ -22,7 +23,8 @@ if (verb === 'send') {
   let connection = await node.libp2p.dial(sender.multiaddrs)
   for (let tries = 0; !connection.direct && tries < 100; tries++) {
     await setTimeout(100)
-    connection = node.libp2p.getConnections(connection.remotePeer).find((one) => one.direct) ?? connection
+    connection =
+      node.libp2p.getConnections(connection.remotePeer).find((one) => one.direct) ?? connection
   }
   const stream = await connection.newStream('/drop/1.0.0')
   stream.send(Buffer.from(argument))

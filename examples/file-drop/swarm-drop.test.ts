@@ -25,7 +25,9 @@ test('the receiver gets the file only with the code', async (t) => {
     stdio: ['ignore', 'pipe', 'inherit']
   })
   t.after(() => sender.kill())
-  const { value: code = '' } = await createInterface({ input: sender.stdout })[Symbol.asyncIterator]().next()
+  const { value: code = '' } = await createInterface({ input: sender.stdout })
+    [Symbol.asyncIterator]()
+    .next()
   assert.equal((await receive(code)).stdout, readFileSync(import.meta.filename, 'utf8'))
   await assert.rejects(receive(code.slice(0, -1)), { code: 1, stderr: /nobody offers a file/ })
 })

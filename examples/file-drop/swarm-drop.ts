@@ -14,7 +14,10 @@ if (verb === 'send') {
   await swarm.ready()
   console.log(code)
 } else {
-  const swarm = await node.topics.join(argument, { accept: false, refuse: (id) => !argument.startsWith(id) })
+  const swarm = await node.topics.join(argument, {
+    accept: false,
+    refuse: (id) => !argument.startsWith(id)
+  })
   await swarm.ready()
   const [socket] = swarm.peers.values()
   if (socket === undefined) throw new Error('nobody offers a file under this code')

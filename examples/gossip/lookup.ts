@@ -17,10 +17,16 @@ export function serveLookups(node: HalleyNode): Promise<void> {
       yield `${key}: ${found ? JSON.stringify(value) : 'not found'}`
     }
   }
-  return node.libp2p.handle(PROTOCOL, (stream) => pipe(stream, decode, answer, encode, sendTo(stream)))
+  return node.libp2p.handle(PROTOCOL, (stream) =>
+    pipe(stream, decode, answer, encode, sendTo(stream))
+  )
 }
 
-export async function lookUp(libp2p: Libp2p, peer: PeerId, keys: readonly string[]): Promise<string[]> {
+export async function lookUp(
+  libp2p: Libp2p,
+  peer: PeerId,
+  keys: readonly string[]
+): Promise<string[]> {
   const stream = await libp2p.dialProtocol(peer, PROTOCOL)
   const [answers] = await Promise.all([
     Array.fromAsync(pipe(stream, decode)),

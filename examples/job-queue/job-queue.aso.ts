@@ -61,11 +61,18 @@ export default {
         jobs.list({ prefix, limit: JOBS_SHOWN })
       )
       const { added, done, waiting } = this
-      return { jobs: first.map(({ value }) => value), open: added - done, done, waiting: waiting.length }
+      return {
+        jobs: first.map(({ value }) => value),
+        open: added - done,
+        done,
+        waiting: waiting.length
+      }
     }
     const job = this.take(worker)
     if (job === undefined && capability !== undefined) {
-      this.waiting = this.waiting.filter((one) => comet.isWaiting(one.capability) && one.worker !== worker)
+      this.waiting = this.waiting.filter(
+        (one) => comet.isWaiting(one.capability) && one.worker !== worker
+      )
       if (this.waiting.length < WORKERS) this.waiting.push({ worker, capability })
     }
     return job

@@ -16,7 +16,8 @@ interface Job {
 
 const add = (node: TestNode, id: string, work = `work of ${id}`) =>
   node.ordered.put('queue', { value: { add: { id, work } }, update: true })
-const done = (node: TestNode, id: string) => node.ordered.put('queue', { value: { done: id }, update: true })
+const done = (node: TestNode, id: string) =>
+  node.ordered.put('queue', { value: { done: id }, update: true })
 
 async function take(node: TestNode, worker: string, seconds?: number): Promise<Job | null> {
   const wait = seconds === undefined ? {} : { wait: `${seconds}s` }
@@ -81,26 +82,33 @@ test('the job of a worker that is gone goes to another, but not forever', async 
 })
 
 for (const [name, fault] of Object.entries(FAULTS))
-  test(forReleaseIf(name !== 'the leader crashes', `each job goes to one worker while ${name}`), async () => {
-    await using network = await createTestNetwork()
-    const { ordered } = network.nodes[0]!
-    for (const afterMs of MOMENTS) {
-      const key = `queue ${afterMs}`
-      await ordered.put(key, { code })
-      for (const id of ['a', 'b', 'c'])
-        await ordered.put(key, { value: { add: { id, work: 'work' } }, update: true })
-      const answers = await compete(network, { key, fault, afterMs }, (node, worker, sent) =>
-        node.ordered.get<Job | null>(key, { payload: { worker }, ...sent })
-      )
-      assert.deepEqual(answers.flatMap(({ value }) => value?.id ?? []).sort(), ['a', 'b', 'c'])
+  test(
+    forReleaseIf(name !== 'the leader crashes', `each job goes to one worker while ${name}`),
+    async () => {
+      await using network = await createTestNetwork()
+      const { ordered } = network.nodes[0]!
+      for (const afterMs of MOMENTS) {
+        const key = `queue ${afterMs}`
+        await ordered.put(key, { code })
+        for (const id of ['a', 'b', 'c'])
+          await ordered.put(key, { value: { add: { id, work: 'work' } }, update: true })
+        const answers = await compete(network, { key, fault, afterMs }, (node, worker, sent) =>
+          node.ordered.get<Job | null>(key, { payload: { worker }, ...sent })
+        )
+        assert.deepEqual(answers.flatMap(({ value }) => value?.id ?? []).sort(), ['a', 'b', 'c'])
+      }
     }
-  })
+  )
 
 test('a retry at a new leader does not bring back a job that is done, and a second report is refused', async () => {
   await using network = await createTestNetwork()
   await network.nodes[0]!.ordered.put('queue', { code })
   const [leader, follower] = (await membersOf(network, 'queue')) as [TestNode, TestNode]
-  const adding = { value: { add: { id: 'job', work: 'work' } }, update: true, idempotencyKey: 'adding' }
+  const adding = {
+    value: { add: { id: 'job', work: 'work' } },
+    update: true,
+    idempotencyKey: 'adding'
+  }
   await leader.ordered.put('queue', adding)
   await done(leader, 'job')
   leader.crash()

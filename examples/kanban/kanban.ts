@@ -21,9 +21,19 @@ export default class Kanban {
   /** One page of each column. `below` has the `next` of the page before, for the columns that are not at their top. */
   view(below: { todo?: string; doing?: string; done?: string } = {}) {
     return COLUMNS.map((name) => {
-      const rows = cards.list({ prefix: `${name}/`, reverse: true, after: below[name], limit: PAGE + 1 })
+      const rows = cards.list({
+        prefix: `${name}/`,
+        reverse: true,
+        after: below[name],
+        limit: PAGE + 1
+      })
       const next = rows.length > PAGE ? rows[PAGE - 1]?.key : undefined
-      return { name, count: this.counts[name], cards: rows.slice(0, PAGE).map(({ value }) => value), next }
+      return {
+        name,
+        count: this.counts[name],
+        cards: rows.slice(0, PAGE).map(({ value }) => value),
+        next
+      }
     })
   }
 

@@ -9,7 +9,8 @@ import type Kanban from './kanban.ts'
 
 const code = await readObject(new URL('./kanban.ts', import.meta.url))
 
-const board = (node: TestNode, id = 'plans', options = {}) => node.object<Kanban>('kanban', id, options)
+const board = (node: TestNode, id = 'plans', options = {}) =>
+  node.object<Kanban>('kanban', id, options)
 
 for (const [name, fault] of Object.entries(FAULTS))
   test(

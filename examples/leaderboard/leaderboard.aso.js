@@ -1,5 +1,6 @@
 // leaderboard.aso.js: the ten best players, each with their best score.
-const isEntry = (e) => typeof e?.name === 'string' && e.name.length <= 40 && Number.isSafeInteger(e.score)
+const isEntry = (e) =>
+  typeof e?.name === 'string' && e.name.length <= 40 && Number.isSafeInteger(e.score)
 const byRank = (a, b) => b.score - a.score || (a.name < b.name ? -1 : 1)
 
 function topTen(entries) {
@@ -16,5 +17,7 @@ export default {
     this.top = topTen([...this.top, entry])
   },
   // Runs when concurrent versions meet, such as after a network partition.
-  onMerge: (versions) => ({ top: topTen(versions.flatMap(({ state }) => [state.top].flat().slice(0, 10))) })
+  onMerge: (versions) => ({
+    top: topTen(versions.flatMap(({ state }) => [state.top].flat().slice(0, 10)))
+  })
 }

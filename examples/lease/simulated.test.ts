@@ -59,7 +59,10 @@ test('only the holder can release the lease, which is then free at once', async 
   await node.ordered.put('lease', { code })
   const { token } = await claim(node.as('ann'), 'ann')
   for (const other of [node, node.as('ben')])
-    assert.deepEqual(Object.keys(await ask(other, { who: 'ann', release: token! })), ['holder', 'until'])
+    assert.deepEqual(Object.keys(await ask(other, { who: 'ann', release: token! })), [
+      'holder',
+      'until'
+    ])
   assert.equal((await ask(node.as('ann'), { who: 'ann', release: token! })).holder, null)
   assert.equal((await claim(node, 'ben')).holder, 'ben')
 })

@@ -26,7 +26,8 @@ export default {
     const others = neighbours.slice(0, ASKED).filter((id) => id !== here)
     const answers = await comet.get(comet.getASOKey(), others, this.collected)
     for (const { value } of [{ value: this.since(this.collected) }, ...answers])
-      for (const [id, periods] of value ?? []) for (const period of periods) this.add(this.nodes, id, period)
+      for (const [id, periods] of value ?? [])
+        for (const period of periods) this.add(this.nodes, id, period)
     this.collected = now
   },
   // The records of this replica since two intervals before the last collection. Earlier ones were collected then.

@@ -16,7 +16,9 @@ export async function runExample(print: Print): Promise<void> {
       /** The longest period of each node. On a busy machine a record may be late, and then a node has several periods. */
       const lives = async () => {
         const seen = (await nodes[0]!.get('lives')).value as unknown as Seen
-        return Object.values(seen).map((lives) => Math.max(...lives.map(([first, last]) => last - first)))
+        return Object.values(seen).map((lives) =>
+          Math.max(...lives.map(([first, last]) => last - first))
+        )
       }
       await until(async () => (await lives()).length === 3, 'all nodes to be seen')
       print('three nodes are seen by their neighbours')

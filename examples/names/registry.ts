@@ -17,8 +17,19 @@ export const FIXED = await readFile(new URL('./name.aso.js', import.meta.url), '
 export const FAULTY = FIXED.replace(/^.*the seller's\r?\n/m, '')
 
 /** An owner's put only creates, so it fails if the name is taken. @param holder the id of a user */
-export function register(node: Node, registrar: OperatorKey, name: string, holder: string, code = FIXED) {
-  return node.put(`name/${name}`, { code, value: { holder }, owned: true, ownerKey: registrar.privateKey })
+export function register(
+  node: Node,
+  registrar: OperatorKey,
+  name: string,
+  holder: string,
+  code = FIXED
+) {
+  return node.put(`name/${name}`, {
+    code,
+    value: { holder },
+    owned: true,
+    ownerKey: registrar.privateKey
+  })
 }
 
 /** With `update`, the fix does not bring back a name whose lease has ended. */
@@ -39,6 +50,10 @@ export function change(node: Node, ownedBy: string, name: string, user: User, va
 }
 
 /** Readers know only the registrar's public key. They follow its fixes, and never get a stranger's object. */
-export async function resolve(node: Node, ownedBy: string, name: string): Promise<Name | undefined> {
+export async function resolve(
+  node: Node,
+  ownedBy: string,
+  name: string
+): Promise<Name | undefined> {
   return (await node.get(`name/${name}`, { ownedBy })).value as Name | undefined
 }

@@ -13,7 +13,8 @@ export async function runExample(print: Print): Promise<void> {
   const cleo = await createUser()
   const people = { [ann.id]: 'ann', [ben.id]: 'ben', [cleo.id]: 'cleo' }
   await withNodes(3, async ([first, second, reader]) => {
-    const ask = (user: User, value: Change) => change(first!, registrar.publicKey, 'tea', user, value)
+    const ask = (user: User, value: Change) =>
+      change(first!, registrar.publicKey, 'tea', user, value)
     const show = async (what: string) => {
       const { holder, address } = (await resolve(reader!, registrar.publicKey, 'tea'))!
       print(`${what}: ${people[holder]} holds the name, which points to ${address ?? 'nothing'}`)

@@ -24,7 +24,9 @@ test('only the holder changes a name, and a fix reaches readers after the first 
   await assert.rejects(ask(first, ann, { to: ann.id }), { code: 'REFUSED' })
   await assert.rejects(ask(first, ben, { to: '' }), { code: 'REFUSED' })
   await assert.rejects(first.delete('name/tea', { user: ann }), { code: 'REFUSED' })
-  await assert.rejects(first.delete('name/tea', { actAs: { user: ben.id } }), { code: 'REQUEST_INVALID' })
+  await assert.rejects(first.delete('name/tea', { actAs: { user: ben.id } }), {
+    code: 'REQUEST_INVALID'
+  })
   await assert.rejects(first.deploy('name/tea', { code: FIXED }), { code: 'NOT_OWNER' })
   assert.equal((await resolve(node, ownedBy, 'tea'))?.address, 'ann.example')
 
@@ -58,15 +60,27 @@ const renew = { renew: true } as const
 const address = 'ann.example'
 
 /** For each name: what ann asks on the first side, what she asks on the second side after that, and the result. */
-const CROSSINGS: Record<string, { first: Change[]; second: Change[]; holder: User; address: string | null }> =
-  {
-    'renewed-then-moved': { first: [renew], second: [{ address }], holder: ann, address },
-    'moved-then-renewed': { first: [{ address }], second: [renew], holder: ann, address },
-    'renewed-twice': { first: [renew], second: [renew], holder: ann, address: null },
-    'renewed-then-sold': { first: [renew], second: [{ to: ben.id }], holder: ben, address: null },
-    'sold-then-moved': { first: [{ to: ben.id }], second: [renew, { address }], holder: ben, address: null },
-    'sold-twice': { first: [renew, { to: ben.id }], second: [{ to: cleo.id }], holder: cleo, address: null }
+const CROSSINGS: Record<
+  string,
+  { first: Change[]; second: Change[]; holder: User; address: string | null }
+> = {
+  'renewed-then-moved': { first: [renew], second: [{ address }], holder: ann, address },
+  'moved-then-renewed': { first: [{ address }], second: [renew], holder: ann, address },
+  'renewed-twice': { first: [renew], second: [renew], holder: ann, address: null },
+  'renewed-then-sold': { first: [renew], second: [{ to: ben.id }], holder: ben, address: null },
+  'sold-then-moved': {
+    first: [{ to: ben.id }],
+    second: [renew, { address }],
+    holder: ben,
+    address: null
+  },
+  'sold-twice': {
+    first: [renew, { to: ben.id }],
+    second: [{ to: cleo.id }],
+    holder: cleo,
+    address: null
   }
+}
 
 test('a name that was renewed in a partition outlives its former lease, and keeps the change of the other side', async () => {
   // Each half has a quorum of every name.
@@ -88,7 +102,10 @@ test('a name that was renewed in a partition outlives its former lease, and keep
 
   for (const [name, expected] of names) {
     const found = await resolve(sides.second, ownedBy, name)
-    assert.deepEqual([name, found?.holder, found?.address], [name, expected.holder.id, expected.address])
+    assert.deepEqual(
+      [name, found?.holder, found?.address],
+      [name, expected.holder.id, expected.address]
+    )
     if (name !== 'renewed-twice') await change(sides.first, ownedBy, name, expected.holder, renew)
   }
   // The earlier of the two renewals has run out by then.

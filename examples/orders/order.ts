@@ -18,14 +18,19 @@ export default async function order(counts: Record<string, number>) {
   const prices = await Promise.allSettled(
     lines.map(async ([article, count]) => stock(article).reserve(count))
   )
-  const cents = prices.reduce((sum, price) => sum + (price.status === 'fulfilled' ? price.value : 0), 0)
+  const cents = prices.reduce(
+    (sum, price) => sum + (price.status === 'fulfilled' ? price.value : 0),
+    0
+  )
   const problem =
     prices.find((price) => price.status === 'rejected')?.reason.message ??
     // A cancellation prevents the charge, but does not interrupt its retries, because only an answer tells whether the buyer has paid.
     (comet.signal.aborted ? 'the order was cancelled' : await comet.cleanup(() => charge(cents)))
   if (problem === undefined) return { cents }
   const reserved = lines.filter((_, at) => prices[at]?.status === 'fulfilled')
-  await comet.cleanup(() => Promise.all(reserved.map(([article, count]) => stock(article).release(count))))
+  await comet.cleanup(() =>
+    Promise.all(reserved.map(([article, count]) => stock(article).release(count)))
+  )
   return { problem: String(problem) }
 }
 
@@ -37,7 +42,11 @@ async function charge(cents: number) {
     'idempotency-key': comet.hash(`order ${comet.runId}`)
   }
   for (let attempt = 1; ; attempt++) {
-    const { ok, status } = await fetch('https://pay.example/v1/charges', { method: 'POST', headers, body })
+    const { ok, status } = await fetch('https://pay.example/v1/charges', {
+      method: 'POST',
+      headers,
+      body
+    })
     if (ok || status === 402) return ok ? undefined : 'the payment was declined'
     if (status < 500 || attempt === ATTEMPTS) throw new Error(`the provider has answered ${status}`)
     await comet.sleep(500 * 2 ** attempt)

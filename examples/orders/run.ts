@@ -19,7 +19,9 @@ export async function runExample(print: Print): Promise<void> {
     const isRetry = keys.has(key)
     const status = keys.size === 0 ? 503 : cents > 5_000 ? 402 : 200
     keys.add(key)
-    print(`  the provider is asked ${isRetry ? 'again ' : ''}for ${cents} cents, and answers ${status}`)
+    print(
+      `  the provider is asked ${isRetry ? 'again ' : ''}for ${cents} cents, and answers ${status}`
+    )
     response.writeHead(status).end()
   }).listen(0, '127.0.0.1')
   await once(provider, 'listening')
@@ -33,7 +35,9 @@ export async function runExample(print: Print): Promise<void> {
 
 async function shop(node: HalleyNode, print: Print): Promise<void> {
   for (const name of ['stock', 'order'])
-    await node.classes.deploy(name, { code: await readObject(new URL(`./${name}.ts`, import.meta.url)) })
+    await node.classes.deploy(name, {
+      code: await readObject(new URL(`./${name}.ts`, import.meta.url))
+    })
   await node.object<Stock>('stock', 'tea').restock(10, 400)
   await node.object<Stock>('stock', 'pot').restock(3, 3_000)
   for (const [id, counts] of [{ tea: 2, pot: 1 }, { tea: 1, pot: 3 }, { pot: 2 }].entries()) {

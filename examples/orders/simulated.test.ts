@@ -55,7 +55,9 @@ for (const [name, fault] of Object.entries(FAULTS))
         }
       )
       const states = await Promise.all(
-        buyers.map(async (buyer) => ((await orderOf(node, buyer).result()).cents ? 'paid' : 'failed'))
+        buyers.map(async (buyer) =>
+          (await orderOf(node, buyer).result()).cents ? 'paid' : 'failed'
+        )
       )
       const paid = buyers.filter((_, at) => states[at] === 'paid')
       assert.deepEqual(new Set(states), new Set(['paid', 'failed']))
@@ -70,7 +72,10 @@ test('a buyer can neither touch the stock nor order less than one, and an unclea
   const node = network.nodes[0]!
   await assert.rejects(node.object<Stock>('stock', 'pot').release(5), { code: 'METHOD_UNKNOWN' })
   assert.match(String((await orderOf(node, 'bob').run({ pot: -1 })).problem), /whole count/)
-  assert.match(String((await orderOf(node, 'eve').run({ pot: 1, '': 1 })).problem), /needs a name and an id/)
+  assert.match(
+    String((await orderOf(node, 'eve').run({ pot: 1, '': 1 })).problem),
+    /needs a name and an id/
+  )
   await assert.rejects(orderOf(node, 'ann').run({ pot: 1 }), /the provider has answered 401/)
   await assert.rejects(orderOf(node, 'ann').cancel(), { code: 'RUN_FORBIDDEN' })
   assert.deepEqual(await stocksAt(node), [10, 2])

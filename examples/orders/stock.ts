@@ -18,7 +18,8 @@ export default class Stock {
 
   /** Returns the price, so that no buyer chooses it. */
   reserve(count: number) {
-    if (count > this.count) throw new Refusal('SOLD_OUT', `${comet.getASOKey()}: ${this.count} left`)
+    if (count > this.count)
+      throw new Refusal('SOLD_OUT', `${comet.getASOKey()}: ${this.count} left`)
     this.count -= count
     return count * this.cents
   }

@@ -22,7 +22,10 @@ test('a wrong password takes the same number of instructions, however similar it
 test('only the exact password opens the object', async () => {
   await using network = await createTestNetwork()
   const [alice, bob] = network.nodes
-  assert.equal(await codeOf(alice!.put('open', { code, value: { secret: 'of nobody' } })), 'REFUSED')
+  assert.equal(
+    await codeOf(alice!.put('open', { code, value: { secret: 'of nobody' } })),
+    'REFUSED'
+  )
   await alice!.put('safe', { code, value: VALUE })
   for (const payload of [
     '',

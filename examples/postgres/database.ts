@@ -20,11 +20,13 @@ const PROGRAMS = [
 export const NO_POSTGRES = PROGRAMS === undefined && 'PostgreSQL is not installed'
 
 export async function startDatabase() {
-  if (PROGRAMS === undefined) throw new Error(`${NO_POSTGRES}; on Debian, run: apt install postgresql`)
+  if (PROGRAMS === undefined)
+    throw new Error(`${NO_POSTGRES}; on Debian, run: apt install postgresql`)
   const folder = await mkdtemp(join(tmpdir(), 'halley-postgres-'))
   const [data, passwordFile] = [join(folder, 'data'), join(folder, 'password')]
   // PostgreSQL refuses to run as root.
-  const user = process.getuid?.() === 0 ? { uid: idOfNobody('-u'), gid: idOfNobody('-g') } : undefined
+  const user =
+    process.getuid?.() === 0 ? { uid: idOfNobody('-u'), gid: idOfNobody('-g') } : undefined
   const run = (program: string, ...words: string[]) =>
     promisify(execFile)(join(PROGRAMS, program), ['-D', data, ...words], { ...user, cwd: folder })
   const remove = async () => {

@@ -20,7 +20,9 @@ export default {
     if (this.parent === null ? !isNews(incoming?.news) : object !== this.parent) return null
     const before = Object.keys(this.published).join()
     const news =
-      this.parent === null ? { [`${comet.getSystemTime()} ${Math.random()}`]: incoming.news } : incoming
+      this.parent === null
+        ? { [`${comet.getSystemTime()} ${Math.random()}`]: incoming.news }
+        : incoming
     this.published = this.latest({ ...this.published, ...news })
     if (Object.keys(this.published).join() === before) return this
     comet.replyAll(this.waiting, this.published)
@@ -33,7 +35,9 @@ export default {
     return this.spread()
   },
   async spread() {
-    const sent = await Promise.allSettled(this.owed.map((child) => comet.put(child, this.published)))
+    const sent = await Promise.allSettled(
+      this.owed.map((child) => comet.put(child, this.published))
+    )
     this.owed = this.owed.filter((_, at) => sent[at].status === 'rejected')
     if (this.owed.length > 0) comet.setTimer('again', { after: '30s' })
   },

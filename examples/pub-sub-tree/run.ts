@@ -13,14 +13,19 @@ export async function runExample(print: Print): Promise<void> {
     async (nodes) => {
       const plant = (key: string, value: { parent?: string; children?: string[] }) =>
         nodes[0]!.put(key, { ...signed, value })
-      for (const [at, leaf] of LEAVES.entries()) await plant(leaf, { parent: at < 2 ? 'west' : 'east' })
+      for (const [at, leaf] of LEAVES.entries())
+        await plant(leaf, { parent: at < 2 ? 'west' : 'east' })
       await plant('west', { parent: 'root', children: LEAVES.slice(0, 2) })
       await plant('east', { parent: 'root', children: LEAVES.slice(2) })
       await plant('root', { children: ['west', 'east'] })
 
       const waiting = LEAVES.map((leaf, at) => nodes[at % 3]!.get(leaf, { wait: '30s' }))
-      const isAwaited = async (leaf: string) => (await nodes[0]!.get(leaf, { payload: 'count' })).value === 1
-      await until(async () => (await Promise.all(LEAVES.map(isAwaited))).every((is) => is), 'all to wait')
+      const isAwaited = async (leaf: string) =>
+        (await nodes[0]!.get(leaf, { payload: 'count' })).value === 1
+      await until(
+        async () => (await Promise.all(LEAVES.map(isAwaited))).every((is) => is),
+        'all to wait'
+      )
       await nodes[1]!.put('root', { value: { news: 'rain' }, update: true })
       for (const [at, asked] of waiting.entries())
         print(`${LEAVES[at]} hears ${Object.values((await asked).value as object).join(', ')}`)

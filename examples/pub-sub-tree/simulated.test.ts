@@ -16,10 +16,13 @@ async function plant(node: TestNode): Promise<void> {
   await at('root', { children: ['west', 'east'] })
 }
 
-const publish = (node: TestNode, news: string) => node.put('root', { value: { news }, update: true })
+const publish = (node: TestNode, news: string) =>
+  node.put('root', { value: { news }, update: true })
 
 async function heard({ nodes }: TestNetwork): Promise<string[]> {
-  const values = await Promise.all(LEAVES.map(async (leaf) => (await nodes[0]!.get(leaf)).value as object))
+  const values = await Promise.all(
+    LEAVES.map(async (leaf) => (await nodes[0]!.get(leaf)).value as object)
+  )
   return values.map((value) => Object.values(value).sort().join())
 }
 
@@ -52,7 +55,13 @@ test('news beyond the budget is passed down together later', async () => {
 })
 
 test('after a merge, the root passes the news of both sides down', async () => {
-  await using network = await createTestNetwork({ nodes: 2, n: 2, r: 1, w: 1, operatorKeys: OPERATORS })
+  await using network = await createTestNetwork({
+    nodes: 2,
+    n: 2,
+    r: 1,
+    w: 1,
+    operatorKeys: OPERATORS
+  })
   const { nodes, advance } = network
   await nodes[0]!.put('root', { ...signed, value: { children: ['leaf'] } })
   await nodes[0]!.put('leaf', { ...signed, value: { parent: 'root' } })
@@ -64,7 +73,10 @@ test('after a merge, the root passes the news of both sides down', async () => {
   await advance('3m')
   const [root] = network.replicas<{ owed: string[] }>('root')[0]!.versions
   assert.deepEqual(root!.state!.owed, [])
-  assert.deepEqual(Object.values((await nodes[0]!.get('leaf')).value as object).sort(), ['n0', 'n1'])
+  assert.deepEqual(Object.values((await nodes[0]!.get('leaf')).value as object).sort(), [
+    'n0',
+    'n1'
+  ])
 })
 
 test('every leaf gets all news despite crashes and splits', async () => {

@@ -32,7 +32,9 @@ export async function runExample(print: Print): Promise<void> {
     await publisher!.put('weather', { value: { news: 'snow' }, update: true })
     await publisher!.put('weather', { value: { news: 'hail' }, update: true })
     await Promise.all(subscribers.map((seen, at) => subscribe(others[at % others.length]!, seen)))
-    print(`two more are published while nobody waits; asking again, all know: ${[...heard()].join(' | ')}`)
+    print(
+      `two more are published while nobody waits; asking again, all know: ${[...heard()].join(' | ')}`
+    )
   })
 }
 

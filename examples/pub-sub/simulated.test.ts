@@ -19,7 +19,8 @@ class Subscriber {
   async ask(wait: string): Promise<void> {
     const payload = { seen: [...this.seen.keys()] } as Value
     const { value } = await this.#node.get('topic', { payload, wait })
-    for (const [name, news] of Object.entries(value as Record<string, string>)) this.seen.set(name, news)
+    for (const [name, news] of Object.entries(value as Record<string, string>))
+      this.seen.set(name, news)
   }
 
   get news(): string[] {
@@ -27,7 +28,8 @@ class Subscriber {
   }
 }
 
-const publish = (node: TestNode, news: string) => node.put('topic', { value: { news }, update: true })
+const publish = (node: TestNode, news: string) =>
+  node.put('topic', { value: { news }, update: true })
 
 test('hundreds of subscribers are answered by one event', async () => {
   await using network = await createTestNetwork()

@@ -14,7 +14,8 @@ export default {
     const tokens = this.filled(local.buckets[name], now)
     if (tokens < cost)
       return { allowed: false, retryMs: Math.ceil(((cost - tokens) / this.perSecond) * 1000) }
-    if (!(name in local.buckets) && Object.keys(local.buckets).length >= MOST) return { allowed: false }
+    if (!(name in local.buckets) && Object.keys(local.buckets).length >= MOST)
+      return { allowed: false }
     local.buckets[name] = [tokens - cost, now]
     return { allowed: true, left: Math.floor(tokens - cost) }
   },

@@ -18,7 +18,9 @@ export async function runExample(print: Print): Promise<void> {
     )
     print(`judy asks, and is allowed: ${(await ask('judy')).allowed}`)
     const { allowed, retryMs = 0 } = await ask('mallory')
-    print(`mallory again: ${allowed}; the next token is more than a minute away: ${retryMs > 60_000}`)
+    print(
+      `mallory again: ${allowed}; the next token is more than a minute away: ${retryMs > 60_000}`
+    )
   })
 }
 

@@ -17,7 +17,9 @@ test('each caller has its own burst and rate', async () => {
   await using network = await createTestNetwork()
   const { nodes, advance } = network
   await nodes[0]!.put('limit', { code, value: { perSecond: 2, burst: 5 } })
-  const first = await Promise.all(Array.from({ length: 10 }, (_, at) => ask(nodes[at % 5]!, { who: 'ann' })))
+  const first = await Promise.all(
+    Array.from({ length: 10 }, (_, at) => ask(nodes[at % 5]!, { who: 'ann' }))
+  )
   assert.equal(first.filter(({ allowed }) => allowed).length, 5)
   assert.equal((await ask(nodes[0]!, { who: 'ben' })).allowed, true)
   const { retryMs = 0 } = await ask(nodes[0]!, { who: 'ann' })
@@ -36,14 +38,19 @@ test('no payload raises the limit: negative costs, special names, thousands of n
   for (const cost of [-5, 0, '1', Number.MAX_VALUE, null, {}])
     assert.deepEqual(await ask(node!, { who: 'eve', cost }), { allowed: false })
   for (const who of ['__proto__', 'constructor', 'x'.repeat(10_000)]) {
-    const answers = [await ask(node!, { who }), await ask(node!, { who }), await ask(node!, { who })]
+    const answers = [
+      await ask(node!, { who }),
+      await ask(node!, { who }),
+      await ask(node!, { who })
+    ]
     assert.deepEqual(
       answers.map(({ allowed }) => allowed),
       [true, true, false]
     )
   }
   let allowed = 0
-  for (let name = 0; name < 300; name++) if ((await ask(node!, { who: `${name}` })).allowed) allowed++
+  for (let name = 0; name < 300; name++)
+    if ((await ask(node!, { who: `${name}` })).allowed) allowed++
   assert.equal(allowed, 197)
 })
 

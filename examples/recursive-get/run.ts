@@ -18,7 +18,9 @@ export async function runExample(print: Print): Promise<void> {
         })
         print(`signed by somebody whom the nodes know: ${root.signed}`)
         for (const path of [['usr', 'lib'], ['usr', 'bin'], []])
-          print(`/${path.join('/')} ${JSON.stringify((await bob!.get('root', { payload: path })).value)}`)
+          print(
+            `/${path.join('/')} ${JSON.stringify((await bob!.get('root', { payload: path })).value)}`
+          )
       },
       { operatorKeys }
     )

@@ -26,7 +26,11 @@ export default {
     const now = comet.getSystemTime()
     for (const { node, value } of [{ node: here, value: local.readers ?? {} }, ...answers])
       if (value !== undefined)
-        this.replicas[node] = { first: this.replicas[node]?.first ?? now, last: now, readers: value }
+        this.replicas[node] = {
+          first: this.replicas[node]?.first ?? now,
+          last: now,
+          readers: value
+        }
   },
   onMerge(siblings) {
     for (const { state } of siblings)

@@ -25,8 +25,12 @@ export async function runExample(print: Print): Promise<void> {
         const reads = readsOf(replicas, alice!.id) + readsOf(replicas, bob!.id)
         return Object.keys(replicas).length >= 3 && reads >= 3
       }, 'the object to look around')
-      print(`of four nodes, three or more are known to keep it: ${Object.keys(replicas).length >= 3}`)
-      print(`alice read it ${readsOf(replicas, alice!.id)} time, bob ${readsOf(replicas, bob!.id)} times`)
+      print(
+        `of four nodes, three or more are known to keep it: ${Object.keys(replicas).length >= 3}`
+      )
+      print(
+        `alice read it ${readsOf(replicas, alice!.id)} time, bob ${readsOf(replicas, bob!.id)} times`
+      )
     },
     { tuning }
   )

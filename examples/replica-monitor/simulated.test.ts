@@ -15,7 +15,10 @@ type Replica = {
 }
 
 async function replicasOf(node: TestNode): Promise<Readonly<Record<string, Replica>>> {
-  return (await node.get('letter', { payload: 'replicas' })).value as unknown as Record<string, Replica>
+  return (await node.get('letter', { payload: 'replicas' })).value as unknown as Record<
+    string,
+    Replica
+  >
 }
 
 test('the object knows its homes and their readers, also those of a crashed home', async () => {

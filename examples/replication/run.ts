@@ -15,7 +15,8 @@ export async function runExample(print: Print): Promise<void> {
     async (nodes) => {
       const [alice] = nodes
       await alice!.put('letter', { code, value: { value: 'one' } })
-      const roles = async () => (await alice!.inspect('letter')).replicas.map(({ role }) => role).sort()
+      const roles = async () =>
+        (await alice!.inspect('letter')).replicas.map(({ role }) => role).sort()
       await until(async () => (await roles()).length === 6, 'the copies')
       print(`who holds it: ${(await roles()).join(', ')}`)
       const before = rounds(nodes)
@@ -25,7 +26,10 @@ export async function runExample(print: Print): Promise<void> {
       const homes = (await alice!.lookup('letter')).slice(0, 3)
       const others = nodes.filter(({ id }) => !homes.includes(id))
       await Promise.all(nodes.filter(({ id }) => homes.includes(id)).map((node) => node.stop()))
-      await until(async () => (await codeOf(others[0]!.get('letter'))) === 'done', 'the others to notice')
+      await until(
+        async () => (await codeOf(others[0]!.get('letter'))) === 'done',
+        'the others to notice'
+      )
       print(`its three homes are gone at once: ${(await others[0]!.get('letter')).value}`)
     },
     { tuning: { timerEveryMs: 1_000, operations: 1_000 } }
@@ -35,7 +39,10 @@ export async function runExample(print: Print): Promise<void> {
 // Counts the copies that were sent to the three other nodes, or were not needed. After three rounds, all nodes have the change.
 function rounds(nodes: readonly HalleyNode[]): number {
   const counts = nodes.map((node) => node.status().counters)
-  return counts.reduce((sum, { copiesSpread = 0, copiesSpared = 0 }) => sum + copiesSpread + copiesSpared, 0)
+  return counts.reduce(
+    (sum, { copiesSpread = 0, copiesSpared = 0 }) => sum + copiesSpread + copiesSpared,
+    0
+  )
 }
 
 if (import.meta.main) await runExample(console.log)

@@ -53,7 +53,9 @@ test('after a deletion no copy stays or comes back', async () => {
   await nodes[0]!.delete('letter')
   await advance('45m')
   assert.deepEqual(
-    network.replicas('letter').flatMap(({ versions }) => versions.filter(({ state }) => state !== undefined)),
+    network
+      .replicas('letter')
+      .flatMap(({ versions }) => versions.filter(({ state }) => state !== undefined)),
     []
   )
   assert.equal((await nodes[0]!.get('letter')).value, undefined)

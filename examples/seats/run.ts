@@ -15,7 +15,11 @@ async function compete(network: TestNetwork, print: Print): Promise<void> {
   const code = await readObject(new URL('./seats.ts', import.meta.url))
   const [here, there] = network.nodes
   const users = { ann: here!.as('ann'), ben: there!.as('ben') }
-  const ask = async (name: keyof typeof users, method: 'hold' | 'book' | 'cancel', seat: number) => {
+  const ask = async (
+    name: keyof typeof users,
+    method: 'hold' | 'book' | 'cancel',
+    seat: number
+  ) => {
     const seats = users[name].object<Seats>('seats', 'concert-7')
     print(`${name} calls ${method}(${seat}): ${await codeOf(seats[method](seat))}`)
   }

@@ -23,16 +23,22 @@ for (const [name, fault] of Object.entries(FAULTS))
       await node.classes.deploy('seats', { code })
       for (const afterMs of MOMENTS) {
         const id = `show ${afterMs}`
-        const booked = await compete(network, { key: `seats/${id}`, fault, afterMs }, (through, user, sent) =>
-          seats(through, user, id, sent)
-            .book(7)
-            .then(
-              () => true,
-              (error: HalleyError) => (error.code === TAKEN.code ? false : Promise.reject(error))
-            )
+        const booked = await compete(
+          network,
+          { key: `seats/${id}`, fault, afterMs },
+          (through, user, sent) =>
+            seats(through, user, id, sent)
+              .book(7)
+              .then(
+                () => true,
+                (error: HalleyError) => (error.code === TAKEN.code ? false : Promise.reject(error))
+              )
         )
         assert.equal(booked.filter(Boolean).length, 1)
-        assert.deepEqual((await seats(node, `client ${booked.indexOf(true)}`, id).plan()).yours, [7])
+        assert.deepEqual(
+          (await seats(node, `client ${booked.indexOf(true)}`, id).plan()).yours,
+          [7]
+        )
       }
     }
   )

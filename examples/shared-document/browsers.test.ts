@@ -6,7 +6,11 @@ import { test } from 'node:test'
 import { readObject } from 'halley-dht/object'
 import type { Page } from 'playwright-core'
 import { build, type Rolldown } from 'vite'
-import { NO_BROWSER, servePage, startBrowser } from '../../packages/interfaces/client/test/browser.ts'
+import {
+  NO_BROWSER,
+  servePage,
+  startBrowser
+} from '../../packages/interfaces/client/test/browser.ts'
 import { startProxy } from '../../packages/interfaces/client/test/proxy.ts'
 import { Processes, type Started } from '../../test/force/processes.ts'
 import { temporaryFolder } from '../../test/support/folder.ts'
@@ -20,7 +24,10 @@ async function builtPage(): Promise<string> {
     build: { write: false, minify: false }
   })) as Rolldown.RolldownOutput
   const html = String(output.find((file) => file.type === 'asset')?.source)
-  return html.replace(/<script.*<\/script>/, () => `<script type="module">${output[0].code}</script>`)
+  return html.replace(
+    /<script.*<\/script>/,
+    () => `<script type="module">${output[0].code}</script>`
+  )
 }
 
 /** Without the names that the editor shows beside the cursors. */
@@ -42,7 +49,10 @@ async function shows(pages: readonly Page[], text: string): Promise<void> {
 test('shared document: two browsers keep all edits through the loss of the leader', {
   skip: NO_BROWSER
 }, async (t) => {
-  const [html, readme] = [await builtPage(), await readFile(new URL('README.md', import.meta.url), 'utf8')]
+  const [html, readme] = [
+    await builtPage(),
+    await readFile(new URL('README.md', import.meta.url), 'utf8')
+  ]
   const tokens = join(temporaryFolder(t), 'tokens')
   await writeFile(tokens, `operate operator\n${/call:[\w-]+ [\w-]+/.exec(readme)}\n`)
   let served = ''
@@ -53,7 +63,10 @@ test('shared document: two browsers keep all edits through the loss of the leade
   const flags = ['--tokens', tokens, '--allow-origin', origin, '--groups', '1']
   for (const name of 'abc') nodes.push(await processes.start(name, nodes[0]?.addresses, flags))
   const ask = async ({ http }: Started, method: string, path: string, body?: string) => {
-    const headers = { authorization: 'Bearer operator', ...(body && { 'content-type': 'text/javascript' }) }
+    const headers = {
+      authorization: 'Bearer operator',
+      ...(body && { 'content-type': 'text/javascript' })
+    }
     const answer = await fetch(`${http}/v1/${path}`, { method, headers, body: body ?? null })
     // biome-ignore lint/suspicious/noExplicitAny: each route has its own answer
     const json: any = await answer.json()
@@ -88,7 +101,10 @@ test('shared document: two browsers keep all edits through the loss of the leade
   // Ann loses her gateway together with the leader. Her spare one opens only shortly before, because a slow leader would send her there.
   const spare = await startProxy(t, third.http)
   spare.badGateways = Number.POSITIVE_INFINITY
-  const [ann, bob] = [await open('Ann', leader.http, spare.url), await open('<b>Bob</b>', second.http)]
+  const [ann, bob] = [
+    await open('Ann', leader.http, spare.url),
+    await open('<b>Bob</b>', second.http)
+  ]
   await ann.keyboard.type('milk\ntea')
   await shows([ann, bob], 'milk\ntea')
   const { connections } = await ask(second, 'GET', 'rooms/shared-document/notes')
@@ -100,8 +116,14 @@ test('shared document: two browsers keep all edits through the loss of the leade
   await bob.keyboard.press('Control+End')
   await ann.keyboard.press('ArrowUp')
   await ann.keyboard.press('End')
-  const [hers, his] = [', two eggs, butter and a loaf of bread', ', coffee, cocoa and some orange juice']
-  const typing = Promise.all([ann.keyboard.type(hers, { delay: 60 }), bob.keyboard.type(his, { delay: 60 })])
+  const [hers, his] = [
+    ', two eggs, butter and a loaf of bread',
+    ', coffee, cocoa and some orange juice'
+  ]
+  const typing = Promise.all([
+    ann.keyboard.type(hers, { delay: 60 }),
+    bob.keyboard.type(his, { delay: 60 })
+  ])
   await until(async () => (await textOf(bob)).includes('two'))
   spare.badGateways = 0
   await processes.kill(leader)
@@ -111,7 +133,9 @@ test('shared document: two browsers keep all edits through the loss of the leade
   assert.equal((await ask(second, 'POST', 'classes/shared-document/notes/text')).value, text)
 
   const listed = (page: Page, elements: string, ...names: string[]) =>
-    eventually(async () => assert.deepEqual((await page.locator(elements).allTextContents()).sort(), names))
+    eventually(async () =>
+      assert.deepEqual((await page.locator(elements).allTextContents()).sort(), names)
+    )
   await listed(bob, 'li', '<b>Bob</b>', 'Ann')
   await listed(ann, '.cm-ySelectionInfo', '<b>Bob</b>')
   if (process.env.SCREENSHOTS)

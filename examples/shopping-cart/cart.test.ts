@@ -17,7 +17,11 @@ after(() => sandbox.close())
 type State = { readonly [name: string]: { readonly [tag: string]: string | boolean } }
 
 async function run(type: 'update' | 'merge' | 'get', state: State, more: object = {}) {
-  const outcome = await sandbox.invoke({ code, state, event: { type, time: 0, seed: 'a seed', ...more } })
+  const outcome = await sandbox.invoke({
+    code,
+    state,
+    event: { type, time: 0, seed: 'a seed', ...more }
+  })
   assert.ok(outcome.ok && outcome.chain === undefined, JSON.stringify(outcome))
   return outcome
 }
@@ -39,7 +43,11 @@ test('an item that was seen and removed on one side does not come back from the 
   const without = (await run('update', before, { incoming: { remove: 'tea' } })).state as State
   const withCake = (await run('update', before, { incoming: { add: 'cake' }, seed: 'another' }))
     .state as State
-  const siblings = [without, withCake].map((state, at) => ({ state, version: `v${at}`, writtenAt: at }))
+  const siblings = [without, withCake].map((state, at) => ({
+    state,
+    version: `v${at}`,
+    writtenAt: at
+  }))
   for (const order of [siblings, siblings.toReversed()]) {
     const merged = (await run('merge', order[1]!.state, { siblings: order })).state as State
     assert.deepEqual((await run('get', merged)).reply, ['cake'])

@@ -18,7 +18,9 @@ async function add(node: TestNode, ...items: readonly string[]): Promise<void> {
 
 /** The cart, which all nodes must agree on. */
 async function seen({ nodes }: TestNetwork): Promise<unknown> {
-  const [first, ...others] = await Promise.all(nodes.map(async (node) => (await node.get('cart')).value))
+  const [first, ...others] = await Promise.all(
+    nodes.map(async (node) => (await node.get('cart')).value)
+  )
   for (const other of others) assert.deepEqual(other, first)
   return first
 }
@@ -85,7 +87,10 @@ test('without code, all versions are answered, and the client merges them with t
   await advance(SETTLED)
   const { siblings = [], context } = await here.get('cart')
   assert.deepEqual(siblings.map(({ value }) => value).sort(), [['cake'], ['tea', 'scones']])
-  await there.put('cart', { value: siblings.flatMap(({ value }) => value as string[]).sort(), context })
+  await there.put('cart', {
+    value: siblings.flatMap(({ value }) => value as string[]).sort(),
+    context
+  })
   await advance(SETTLED)
   assert.deepEqual(await seen(network), ['cake', 'scones', 'tea'])
 })

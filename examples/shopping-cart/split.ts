@@ -41,7 +41,9 @@ export async function splitAndHeal(print: (line: string) => void = () => {}): Pr
       await node.put('plain', { value: [item] })
     }
     await there.put('cart', { value: { remove: 'scones' }, update: true })
-    print('two nodes that do not know of each other: one adds scones and tea, the other scones and cake,')
+    print(
+      'two nodes that do not know of each other: one adds scones and tea, the other scones and cake,'
+    )
     print('and the other takes its scones out again')
 
     await there.stop()
@@ -53,7 +55,9 @@ export async function splitAndHeal(print: (line: string) => void = () => {}): Pr
 
     const { siblings = [], context } = await back.get('plain')
     const values = siblings.map(({ value }) => value as string[]).sort()
-    print(`the plain value has two versions: ${values.map((value) => JSON.stringify(value)).join(' and ')}`)
+    print(
+      `the plain value has two versions: ${values.map((value) => JSON.stringify(value)).join(' and ')}`
+    )
     await back.put('plain', { value: values.flat().sort(), context })
     const united = (await here.get('plain')).value
     print(`the client unites them: ${JSON.stringify(united)}`)
@@ -67,8 +71,12 @@ export async function splitAndHeal(print: (line: string) => void = () => {}): Pr
 // themselves.
 async function allCompared(...nodes: readonly HalleyNode[]): Promise<void> {
   for (let check = 0; check < CHECKS; check++) {
-    const seen = await Promise.all(nodes.flatMap((node) => ['cart', 'plain'].map((key) => node.inspect(key))))
-    const copies = seen.flatMap(({ replicas }) => replicas.map(({ versions = [] }) => versions.length))
+    const seen = await Promise.all(
+      nodes.flatMap((node) => ['cart', 'plain'].map((key) => node.inspect(key)))
+    )
+    const copies = seen.flatMap(({ replicas }) =>
+      replicas.map(({ versions = [] }) => versions.length)
+    )
     if (copies.length === 2 * seen.length && copies.every((versions) => versions === 2)) return
     await setTimeout(CHECK_MS)
   }

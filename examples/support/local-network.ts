@@ -13,7 +13,10 @@ export const GENEROUS_TIMEOUTS = {
 }
 
 /** Starts nodes, connects them all with each other, runs `act`, and stops the nodes. */
-export async function withNodes<T, Services extends Record<string, unknown> = Record<string, unknown>>(
+export async function withNodes<
+  T,
+  Services extends Record<string, unknown> = Record<string, unknown>
+>(
   count: number,
   act: (nodes: readonly HalleyNode<Services>[]) => Promise<T>,
   options: CreateNodeOptions<Services> = {}
@@ -36,7 +39,10 @@ export async function withNodes<T, Services extends Record<string, unknown> = Re
 }
 
 /** Resolves when the condition holds. @throws Error after a minute */
-export async function until(condition: () => boolean | Promise<boolean>, what: string): Promise<void> {
+export async function until(
+  condition: () => boolean | Promise<boolean>,
+  what: string
+): Promise<void> {
   for (let check = 0; check < CHECKS; check++) {
     if (await condition()) return
     await setTimeout(CHECK_MS)

@@ -14,7 +14,9 @@ export default class Account {
   /** The user who has this address, so that an owner can invite them. */
   static async find(email: string) {
     if (comet.caller.user === undefined) throw new Refusal('USER_MISSING', 'sign in first')
-    const { items } = await query(Account, 'byEmail', { where: { email: email.trim().toLowerCase() } })
+    const { items } = await query(Account, 'byEmail', {
+      where: { email: email.trim().toLowerCase() }
+    })
     return items[0]?.id ?? null
   }
 }

@@ -39,6 +39,7 @@ export default class Issue {
 
 async function requireMember(org: string | null) {
   const { user } = comet.caller
-  const isMember = org !== null && user !== undefined && (await comet.object<Org>('org', org).isMember(user))
+  const isMember =
+    org !== null && user !== undefined && (await comet.object<Org>('org', org).isMember(user))
   if (!isMember) throw new Refusal('FORBIDDEN', 'only members can see and change these issues')
 }

@@ -17,7 +17,10 @@ async function start() {
 
 for (const [name, fault] of Object.entries(FAULTS))
   test(
-    forReleaseIf(name !== 'the leader is cut off', `one of five users gets an address while ${name}`),
+    forReleaseIf(
+      name !== 'the leader is cut off',
+      `one of five users gets an address while ${name}`
+    ),
     async () => {
       await using network = await start()
       await network.advance('20s')
@@ -59,8 +62,13 @@ test('a stranger, a removed member and another tenant can neither see nor change
     await assert.rejects(client.queries<typeof Issue>('issue').list('acme', ['open']), forbidden)
     await assert.rejects(client.object<Issue>('issue', '1').setStatus('closed'), forbidden)
     await assert.rejects(client.object<Org>('org', 'acme').add('eve'), forbidden)
-    await assert.rejects(client.object<Org>('org', 'acme').isMember('ann'), { code: 'METHOD_UNKNOWN' })
-    await assert.rejects(client.object<Account>('account', 'ann').setEmail('a@example.com'), forbidden)
+    await assert.rejects(client.object<Org>('org', 'acme').isMember('ann'), {
+      code: 'METHOD_UNKNOWN'
+    })
+    await assert.rejects(
+      client.object<Account>('account', 'ann').setEmail('a@example.com'),
+      forbidden
+    )
   }
   await assert.rejects(node.as('eve').object<Issue>('issue', '1').open('evil', 'Mine'), {
     code: 'ISSUE_EXISTS'

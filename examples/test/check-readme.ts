@@ -19,10 +19,15 @@ export async function checkReadme(
   const blocks = [...readme.matchAll(/^```\n([\s\S]*?)^```$/gm)].map(([, text]) => text as string)
   const command = blocks.findIndex((text) => /^node examples\/[\w-]+\/run\.ts\n$/.test(text))
   const shown = blocks[command + 1]
-  assert.ok(command >= 0 && shown !== undefined, 'the README shows the command, and then what it prints')
+  assert.ok(
+    command >= 0 && shown !== undefined,
+    'the README shows the command, and then what it prints'
+  )
   const lines = shown.split('\n')
   const printed: string[] = []
-  await runExample((line) => printed.push(withinTolerance(line, lines[printed.length] ?? '', tolerances)))
+  await runExample((line) =>
+    printed.push(withinTolerance(line, lines[printed.length] ?? '', tolerances))
+  )
   assert.equal(`${printed.join('\n')}\n`, shown)
 }
 

@@ -27,7 +27,11 @@ export async function membersOf(network: TestNetwork, key: string): Promise<Test
  */
 export async function compete<T>(
   network: TestNetwork,
-  { key, fault, afterMs }: { readonly key: string; readonly fault: Fault; readonly afterMs: number },
+  {
+    key,
+    fault,
+    afterMs
+  }: { readonly key: string; readonly fault: Fault; readonly afterMs: number },
   ask: (node: TestNode, client: string, sent: { readonly idempotencyKey: string }) => Promise<T>
 ): Promise<T[]> {
   const { nodes } = network

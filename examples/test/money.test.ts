@@ -31,7 +31,12 @@ async function open(servers: NonNullable<TestNetworkOptions['servers']>, ...file
   let served = Number.POSITIVE_INFINITY
   let runs = 0
   /** Returns the status in which the run ends. @param goOn what the run waits for, ten seconds after its start */
-  const play = async ({ awayFrom, cancel }: Trouble, name: string, args: unknown[], goOn?: string) => {
+  const play = async (
+    { awayFrom, cancel }: Trouble,
+    name: string,
+    args: unknown[],
+    goOn?: string
+  ) => {
     served = awayFrom ?? Number.POSITIVE_INFINITY
     const run = node.as('ann').workflow(name, `${++runs}`)
     const operated = node.workflow(name, `${runs}`)
@@ -129,7 +134,12 @@ test('the agent refunds once, and only if the approval has reached a run that wa
     if (trouble.cancel === 'never' && (trouble.awayFrom ?? 2) === 2) refunds++
     const refunded = (await account.invoices()).filter(({ isRefunded }) => isRefunded)
     // Without its model, the run fails before a later cancellation, which keeps that error.
-    const kept = trouble.cancel === 'later' && (trouble.awayFrom ?? 2) < 2 ? 'WORKFLOW_THREW' : undefined
-    assert.deepEqual([refunded.length, cleanupError?.code], [refunds, kept], JSON.stringify(trouble))
+    const kept =
+      trouble.cancel === 'later' && (trouble.awayFrom ?? 2) < 2 ? 'WORKFLOW_THREW' : undefined
+    assert.deepEqual(
+      [refunded.length, cleanupError?.code],
+      [refunds, kept],
+      JSON.stringify(trouble)
+    )
   }
 })

@@ -5,7 +5,11 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { readObject } from 'halley-dht/object'
 import type { Page } from 'playwright-core'
-import { NO_BROWSER, servePage, startBrowser } from '../../packages/interfaces/client/test/browser.ts'
+import {
+  NO_BROWSER,
+  servePage,
+  startBrowser
+} from '../../packages/interfaces/client/test/browser.ts'
 import { running } from '../../packages/tools/cli/test/captured.ts'
 import { temporaryFolder } from '../../test/support/folder.ts'
 
@@ -13,14 +17,28 @@ import { temporaryFolder } from '../../test/support/folder.ts'
 async function startNode(t: TestContext, example: string, origin: string): Promise<string> {
   const folder = temporaryFolder(t)
   const [data, tokens] = [join(folder, 'data'), join(folder, 'tokens')]
-  const words = ['--data', data, '--http', '127.0.0.1:0', '--n', '1', '--r', '1', '--w', '1', '--json']
+  const words = [
+    '--data',
+    data,
+    '--http',
+    '127.0.0.1:0',
+    '--n',
+    '1',
+    '--r',
+    '1',
+    '--w',
+    '1',
+    '--json'
+  ]
   const [visitor] =
     /(?:call:[\w-]+|(?<=')owned) [\w-]+/.exec(
       await readFile(new URL(`../${example}/README.md`, import.meta.url), 'utf8')
     ) ?? []
   await writeFile(tokens, `operate operator\n${visitor}\n`)
   if (visitor !== undefined) words.push('--tokens', tokens)
-  return JSON.parse(await running(t, ['start', ...words, '--allow-origin', origin]).says('"started"')).http
+  return JSON.parse(
+    await running(t, ['start', ...words, '--allow-origin', origin]).says('"started"')
+  ).http
 }
 
 /** Two windows with the page of an example, whose code is at a node of its own. */
@@ -61,10 +79,14 @@ async function shows(page: Page, elements: string, ...texts: readonly string[]):
   const isShown = `JSON.stringify(${shown}) === ${JSON.stringify(JSON.stringify(texts))}`
   await page
     .waitForFunction(isShown)
-    .catch(async () => assert.deepEqual(await page.evaluate(shown), texts, await page.innerText('body')))
+    .catch(async () =>
+      assert.deepEqual(await page.evaluate(shown), texts, await page.innerText('body'))
+    )
 }
 
-test('chat room: two people talk, and what looks like HTML is text', { skip: NO_BROWSER }, async (t) => {
+test('chat room: two people talk, and what looks like HTML is text', {
+  skip: NO_BROWSER
+}, async (t) => {
   const [ann, bob] = await openTwice(t, 'chat-room')
   const say = async (page: Page, name: string, text: string) => {
     await page.fill('[name=name]', name)
@@ -88,7 +110,10 @@ test('kanban: a board of 20,000 cards opens with 10 KB besides the client, and a
   const [ann, bob] = await openTwice(t, 'kanban')
   await bob.goto('about:blank')
   await ann.click('[name=fill]')
-  await ann.getByText('todo (20,000)').or(ann.locator('[role=alert]:not(:empty)')).waitFor({ timeout: 0 })
+  await ann
+    .getByText('todo (20,000)')
+    .or(ann.locator('[role=alert]:not(:empty)'))
+    .waitFor({ timeout: 0 })
   await shows(ann, 'h2', 'todo (20,000)', 'doing (0)', 'done (0)')
   let received = 0
   const bodies: Promise<Buffer>[] = []
@@ -123,8 +148,15 @@ test('kanban: a board of 20,000 cards opens with 10 KB besides the client, and a
 
 test('job queue: one page adds jobs, and the other does them', { skip: NO_BROWSER }, async (t) => {
   // A job lasts until the test ends it. The other page could miss one that lasts a second.
-  const held = (html: string) => html.replace(/setTimeout\(resolve, \w+\)/, '(window.finish = resolve)')
-  const [client, worker] = await openTwice(t, 'job-queue', 'ordered/queue', 'job-queue.aso.ts', held)
+  const held = (html: string) =>
+    html.replace(/setTimeout\(resolve, \w+\)/, '(window.finish = resolve)')
+  const [client, worker] = await openTwice(
+    t,
+    'job-queue',
+    'ordered/queue',
+    'job-queue.aso.ts',
+    held
+  )
   for (const job of ['resize a.png', 'resize b.png']) {
     await client.fill('[name=work]', job)
     await client.press('[name=work]', 'Enter')
@@ -173,7 +205,9 @@ test('private note: its link shows it and takes replies, and the node sees neith
 
   const [key = ''] = new URL(link).hash.slice(1).split('~')
   const headers = { authorization: 'Bearer note-visitor' }
-  const stored = await (await fetch(`${node}/v1/owned/${encodeURIComponent(key)}`, { headers })).text()
+  const stored = await (
+    await fetch(`${node}/v1/owned/${encodeURIComponent(key)}`, { headers })
+  ).text()
   assert.deepEqual([/"encrypted"/.test(stored), /Meet at|Agreed/.test(stored)], [true, false])
   const deceived = await open(link, (frame) => frame.replaceAll('"seq":', '"seq":1'))
   await deceived.waitForFunction(

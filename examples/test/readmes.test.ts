@@ -50,7 +50,8 @@ const EXAMPLES = {
 }
 
 for (const [name, runExample] of Object.entries(EXAMPLES))
-  test(`${name}: the script prints what the README shows`, () => checkReadme(folderOf(name), runExample))
+  test(`${name}: the script prints what the README shows`, () =>
+    checkReadme(folderOf(name), runExample))
 
 function folderOf(name: string): string {
   return new URL(`../${name}/`, import.meta.url).href

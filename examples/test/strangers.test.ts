@@ -39,26 +39,42 @@ test('a stranger’s password object stays beside the real one, and can block it
   await stranger.put('k', { code: password, value: { password: 'mine', secret: 'a fake' } })
   assert.deepEqual(await answersTo('sesame'), [null, 'the map'])
   assert.deepEqual(await answersTo('mine'), ['a fake', null])
-  await assert.rejects(maker.put('k', { value: { password: 'sesame', secret: 'new' }, update: true }), {
-    code: 'CONFLICT'
-  })
+  await assert.rejects(
+    maker.put('k', { value: { password: 'sesame', secret: 'new' }, update: true }),
+    {
+      code: 'CONFLICT'
+    }
+  )
 })
 
 test('a stranger’s access log is not merged with the real one, even with a forged owner', async (t) => {
-  const { maker, stranger, answersTo } = await splitAfter(t, { code: accessLog, value: { value: 'real' } })
+  const { maker, stranger, answersTo } = await splitAfter(t, {
+    code: accessLog,
+    value: { value: 'real' }
+  })
   await stranger.put('k', { code: accessLog, value: { value: 'a fake', owner: maker.id } })
   assert.deepEqual(await answersTo(''), ['a fake', 'real'])
 })
 
 test('on an open network, a stranger’s code beside an object does not see its local', async (t) => {
-  const { stranger, answersTo } = await splitAfter(t, { code: accessLog, value: { value: 'real' } }, OPEN)
-  await stranger.put('k', { code: 'export default { onGet() { return local.log?.[0].who ?? "nobody" } }' })
+  const { stranger, answersTo } = await splitAfter(
+    t,
+    { code: accessLog, value: { value: 'real' } },
+    OPEN
+  )
+  await stranger.put('k', {
+    code: 'export default { onGet() { return local.log?.[0].who ?? "nobody" } }'
+  })
   await answersTo('')
   assert.deepEqual(await answersTo(''), ['nobody', 'real'])
 })
 
 test('on an open network, of two versions with different code, a get uses up both', async (t) => {
-  const { stranger, answersTo } = await splitAfter(t, { code: oneTime, value: { value: 'once' } }, OPEN)
+  const { stranger, answersTo } = await splitAfter(
+    t,
+    { code: oneTime, value: { value: 'once' } },
+    OPEN
+  )
   await stranger.put('k', { code: `${oneTime}// other`, value: { value: 'once' } })
   assert.deepEqual(await answersTo(''), ['once', 'once'])
   assert.deepEqual(await answersTo(''), [null, null])

@@ -15,7 +15,9 @@ export async function runExample(print: Print): Promise<void> {
   await alice!.put('bid', { code, value: { value: 1200, from, until: from + HOUR } })
   const early = (await bob!.get('bid')).value as { from?: number; value?: number }
   print(`sealed: bob sees when it opens, ${early.from === from}, and the bid: ${early.value}`)
-  print(`alice would change it: ${await codeOf(alice!.put('bid', { value: { value: 1300 }, update: true }))}`)
+  print(
+    `alice would change it: ${await codeOf(alice!.put('bid', { value: { value: 1300 }, update: true }))}`
+  )
   print(`alice would take it back: ${await codeOf(alice!.delete('bid'))}`)
   await network.advance('61m')
   print(`an hour later: ${JSON.stringify((await bob!.get('bid')).value)}`)

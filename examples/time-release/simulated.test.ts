@@ -28,7 +28,9 @@ test('the value is sealed, open and then gone at every node, also from the disks
   await advance('2m')
   for (const value of await values()) assert.deepEqual(value, { value: 1200 })
   await advance('61m')
-  const states = network.replicas('bid').flatMap(({ versions }) => versions.map(({ state }) => state))
+  const states = network
+    .replicas('bid')
+    .flatMap(({ versions }) => versions.map(({ state }) => state))
   assert.ok(
     states.every((state) => state === undefined),
     JSON.stringify(states)

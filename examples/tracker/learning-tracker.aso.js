@@ -42,7 +42,9 @@ export default {
     const [a, b] = [local.numbers[name], local.numbers[other]]
     const report = local.reports[pairOf(a, b)] & 127
     if (report > 0) return msOf(report)
-    return distance(this.peers[name], this.peers[other]) + (local.lacks[a] ?? 0) + (local.lacks[b] ?? 0)
+    return (
+      distance(this.peers[name], this.peers[other]) + (local.lacks[a] ?? 0) + (local.lacks[b] ?? 0)
+    )
   },
   // If two peers report different times for each other, the longer one counts. So a peer cannot make itself appear nearer.
   learn(name, reports) {

@@ -10,7 +10,10 @@ type Offers = readonly { readonly peer: string; readonly address: string }[]
 export async function runExample(print: Print): Promise<void> {
   const read = (file: string) => readFile(new URL(file, import.meta.url), 'utf8')
   await withNodes(4, async (nodes) => {
-    await until(() => nodes.every((node) => node.coordinates() !== undefined), 'the first round trips')
+    await until(
+      () => nodes.every((node) => node.coordinates() !== undefined),
+      'the first round trips'
+    )
     print('each node has measured where it is')
     const announce = async (key: string, at: number, more: object = {}) => {
       const payload = { name: `peer ${at}`, address: `10.0.0.${at}:6881`, ...more }
@@ -33,7 +36,9 @@ export async function runExample(print: Print): Promise<void> {
     for (const at of nodes.keys()) await announce('learning swarm', at)
     const reports = { 'peer 1': 80, 'peer 2': 900, 'peer 3': 40 }
     const offers = await announce('learning swarm', 0, { reports })
-    print(`peer 0 reports 80, 900 and 40 ms to the others; it is offered ${addresses(offers).join(', ')}`)
+    print(
+      `peer 0 reports 80, 900 and 40 ms to the others; it is offered ${addresses(offers).join(', ')}`
+    )
   })
 }
 

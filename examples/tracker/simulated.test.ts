@@ -33,7 +33,8 @@ async function line(node: TestNode, count: number, code: string): Promise<void> 
 for (const [name, code] of Object.entries({ tracker: plain, 'learning tracker': learning })) {
   test(`${name}: peers are offered peers on their own continent first`, async () => {
     // Two sites of four nodes, 40 ms apart. Nodes within a site are a few milliseconds apart.
-    const placeOf = (node: string) => [(Number(node.slice(1)) % 2) * 40, Number(node.slice(1))] as const
+    const placeOf = (node: string) =>
+      [(Number(node.slice(1)) % 2) * 40, Number(node.slice(1))] as const
     const latencyMs = (from: string, to: string) => {
       const [[x, y], [a, b]] = [placeOf(from), placeOf(to)]
       return 2 + Math.hypot(x - a, y - b)
@@ -68,7 +69,9 @@ for (const [name, code] of Object.entries({ tracker: plain, 'learning tracker': 
     await using network = await createTestNetwork()
     const { nodes, advance } = network
     await nodes[0]!.put('swarm', { code })
-    const reports = Object.fromEntries(Array.from({ length: 20 }, (_, at) => [`peer ${at + 100}`, 300 + at]))
+    const reports = Object.fromEntries(
+      Array.from({ length: 20 }, (_, at) => [`peer ${at + 100}`, 300 + at])
+    )
     for (let at = 0; at < 210; at++) {
       await ask(nodes[at % 5]!, `peer ${at}`, { at: (at * 37) % 101, reports })
       if (at % 10 === 0) await advance(100)

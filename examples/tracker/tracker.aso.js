@@ -22,7 +22,8 @@ export default {
   },
   nearest(name, place) {
     const ms = {}
-    for (const other in this.peers) if (other !== name) ms[other] = distance(place, this.peers[other])
+    for (const other in this.peers)
+      if (other !== name) ms[other] = distance(place, this.peers[other])
     const near = Object.keys(ms).sort((a, b) => ms[a] - ms[b])
     return near
       .slice(0, OFFERED)

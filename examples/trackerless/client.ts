@@ -15,7 +15,9 @@ export class Peer {
   /** @param bootstrap HOST:PORT of the only DHT node that the peer knows */
   static async join(internet: Internet, ip: string, bootstrap: string): Promise<Peer> {
     const events = new EventEmitter()
-    const udp = await internet.listen({ ip, port: PORT }, (...packet) => events.emit('message', ...packet))
+    const udp = await internet.listen({ ip, port: PORT }, (...packet) =>
+      events.emit('message', ...packet)
+    )
     // The part of a socket of `node:dgram` that the package uses.
     const socket = Object.assign(events, {
       send: (packet: Buffer, _offset: number, _length: number, port: number, to: string) =>

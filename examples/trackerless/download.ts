@@ -44,7 +44,9 @@ export function downloadTimes(
   const count = world.peers.length
   const seeds = new Set(draw([...world.peers.keys()], Math.ceil(count / 100), prng.fork('seeds')))
   /** The pieces that each peer has or is being sent. */
-  const expected = world.peers.map((_, peer) => new Uint8Array(PIECES).fill(seeds.has(peer) ? 1 : 0))
+  const expected = world.peers.map((_, peer) =>
+    new Uint8Array(PIECES).fill(seeds.has(peer) ? 1 : 0)
+  )
   const has = expected.map((pieces) => Uint8Array.from(pieces))
   const left = world.peers.map((_, peer) => (seeds.has(peer) ? 0 : PIECES))
   const doneAt = world.peers.map(() => Number.POSITIVE_INFINITY)
@@ -94,7 +96,11 @@ export function downloadTimes(
 }
 
 /** The connections on which each peer can send, slowest first. */
-function connect(world: World, offers: readonly (readonly number[])[], seed: string): Connection[][] {
+function connect(
+  world: World,
+  offers: readonly (readonly number[])[],
+  seed: string
+): Connection[][] {
   const prng = createPrng(`${seed}/connections`)
   const partners = world.peers.map(() => new Set<number>())
   for (const [peer, offered] of offers.entries())

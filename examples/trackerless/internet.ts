@@ -10,7 +10,10 @@ export interface Endpoint {
   readonly port: number
 }
 
-export type Receiver = (packet: Buffer, from: { readonly address: string; readonly port: number }) => unknown
+export type Receiver = (
+  packet: Buffer,
+  from: { readonly address: string; readonly port: number }
+) => unknown
 
 export class Internet implements Transport {
   readonly #delayMs: (from: string, to: string) => number
@@ -48,7 +51,10 @@ export class Internet implements Transport {
 
   #after(ms: number, happen: () => void): void {
     const at = this.#time + ms
-    this.#events.splice(this.#events.findLastIndex((event) => event.at <= at) + 1, 0, { at, happen })
+    this.#events.splice(this.#events.findLastIndex((event) => event.at <= at) + 1, 0, {
+      at,
+      happen
+    })
     if (!this.#isRunning) void this.#run()
   }
 

@@ -36,7 +36,8 @@ function map({ peers }: World, { offers }: Panel): string[] {
     for (const other of offered) counts[peers[peer]!]![peers[other]!]!++
   const all = offers.reduce((sum, { length }) => sum + length, 0)
   /** The share of all offers that are between two places, in both directions. */
-  const share = (a: number, b: number) => (a === b ? counts[a]![a]! : counts[a]![b]! + counts[b]![a]!) / all
+  const share = (a: number, b: number) =>
+    (a === b ? counts[a]![a]! : counts[a]![b]! + counts[b]![a]!) / all
   const lines = PLACES.flatMap((from, a) =>
     PLACES.slice(0, a).map((to, b) => {
       const width = (share(a, b) * WIDEST).toFixed(2)

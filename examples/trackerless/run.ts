@@ -22,12 +22,17 @@ export async function runExample(print: Print): Promise<string> {
   const { peers, gateways } = world
   print(`${peers.length} peers in ${PLACES.length} places, ${gateways.length} gateways, no tracker`)
   const { offers, announcedAt, asked } = await runSwarm(world, SEED)
-  print(`each was given one gateway, has announced itself at ${announcedAt}, and has asked ${asked}`)
+  print(
+    `each was given one gateway, has announced itself at ${announcedAt}, and has asked ${asked}`
+  )
   const panels = [
     { name: 'random tracker', offers: randomOffers(world, SEED) },
     { name: 'gateways', offers }
   ]
-  const results = panels.map((panel) => ({ name: panel.name, of: figuresOf(world, panel.offers, SEED) }))
+  const results = panels.map((panel) => ({
+    name: panel.name,
+    of: figuresOf(world, panel.offers, SEED)
+  }))
   print('')
   print(row('', ['peers', 'round trip to them', '', 'median download with lines of']))
   print(row('', ['offered', 'quartile', 'median', '10 Mbit/s', '100 Mbit/s', '1,000 Mbit/s']))
@@ -36,7 +41,9 @@ export async function runExample(print: Print): Promise<string> {
     for (const { name, of } of results) {
       const { offered, quartileMs, medianMs, seconds } = of(group)
       const times = [quartileMs, medianMs].map((ms) => `${Math.round(ms)} ms`)
-      print(row(`  ${name}`, [`${offered}`, ...times, ...seconds.map((took) => `${took.toFixed(1)} s`)]))
+      print(
+        row(`  ${name}`, [`${offered}`, ...times, ...seconds.map((took) => `${took.toFixed(1)} s`)])
+      )
     }
   }
   return pictureOf(world, panels)
@@ -46,7 +53,9 @@ export async function runExample(print: Print): Promise<string> {
 export function figuresOf(world: World, offers: readonly (readonly number[])[], seed: string) {
   const downloads = LINE_MBITS.map((mbits) => downloadTimes(world, offers, mbits, seed))
   return (group: readonly number[]) => {
-    const roundTrips = group.flatMap((peer) => offers[peer]!.map((other) => world.between(peer, other)))
+    const roundTrips = group.flatMap((peer) =>
+      offers[peer]!.map((other) => world.between(peer, other))
+    )
     return {
       offered: Math.round(roundTrips.length / group.length),
       quartileMs: quantile(roundTrips, 0.25),
@@ -63,7 +72,8 @@ export function figuresOf(world: World, offers: readonly (readonly number[])[], 
 
 function groupsOf(world: World): [title: string, peers: number[]][] {
   const all = [...world.peers.keys()]
-  const hasNear = (peer: number) => world.gateways.some((_, at) => world.toGateway(peer, at) <= NEAR_MS)
+  const hasNear = (peer: number) =>
+    world.gateways.some((_, at) => world.toGateway(peer, at) <= NEAR_MS)
   return [
     ['all peers', all],
     [`with a gateway within ${NEAR_MS} ms`, all.filter(hasNear)],

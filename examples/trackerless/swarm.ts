@@ -4,14 +4,23 @@
 //
 // The gateways are what `halley start --bittorrent … --bittorrent-proximity` starts.
 import { readFile } from 'node:fs/promises'
-import { HalleyItems, joinGatewayList, type Mainline, SwarmKeeper, startMainline } from '@halley/bittorrent'
+import {
+  HalleyItems,
+  joinGatewayList,
+  type Mainline,
+  SwarmKeeper,
+  startMainline
+} from '@halley/bittorrent'
 import { createTestNetwork, type TestNetwork } from 'halley-dht/testing'
 import { Peer, PORT } from './client.ts'
 import { Internet } from './internet.ts'
 import type { World } from './world.ts'
 
 const INFO_HASH = Buffer.alloc(20, 'trackerless')
-const CODE = new URL('../../packages/applications/bittorrent/src/swarm/swarm.aso.js', import.meta.url)
+const CODE = new URL(
+  '../../packages/applications/bittorrent/src/swarm/swarm.aso.js',
+  import.meta.url
+)
 /** Time between the starts of two peers. */
 const ARRIVAL_MS = 50
 
@@ -42,7 +51,9 @@ export async function runSwarm(world: World, seed: string): Promise<Outcome> {
 /** Each peer joins through one gateway and announces itself. When all have done so, each looks the swarm up. */
 async function runPeers(world: World, internet: Internet, gateway: string): Promise<Outcome> {
   const inTurn = <T>(act: (peer: number) => Promise<T>) =>
-    Promise.all(world.peers.map((_, peer) => internet.wait(peer * ARRIVAL_MS).then(() => act(peer))))
+    Promise.all(
+      world.peers.map((_, peer) => internet.wait(peer * ARRIVAL_MS).then(() => act(peer)))
+    )
   const peers = await inTurn((peer) => Peer.join(internet, ipOf('peer', peer), gateway))
   try {
     const announced = await inTurn((peer) => peers[peer]!.announce(INFO_HASH))
@@ -57,7 +68,11 @@ async function runPeers(world: World, internet: Internet, gateway: string): Prom
   }
 }
 
-async function startGateways(network: TestNetwork, internet: Internet, seed: string): Promise<Mainline[]> {
+async function startGateways(
+  network: TestNetwork,
+  internet: Internet,
+  seed: string
+): Promise<Mainline[]> {
   const code = await readFile(CODE, 'utf8')
   return Promise.all(
     network.nodes.map((node, gateway) =>
@@ -77,15 +92,20 @@ async function introduce(network: TestNetwork, gateways: readonly Mainline[]): P
   const now = () => network.time
   const lists = network.nodes.map((node, at) => joinGatewayList(node, gateways[at]!, { now }))
   try {
-    await network.until(() => gateways.every((gateway) => gateway.otherGateways() === gateways.length - 1))
+    await network.until(() =>
+      gateways.every((gateway) => gateway.otherGateways() === gateways.length - 1)
+    )
   } finally {
     await Promise.all(lists.map((list) => list.stop()))
   }
 }
 
 function roundTripMs(world: World, a: Host, b: Host): number {
-  if (a.kind === 'peer') return (b.kind === 'peer' ? world.between : world.toGateway)(a.index, b.index)
-  return b.kind === 'peer' ? world.toGateway(b.index, a.index) : world.betweenGateways(a.index, b.index)
+  if (a.kind === 'peer')
+    return (b.kind === 'peer' ? world.between : world.toGateway)(a.index, b.index)
+  return b.kind === 'peer'
+    ? world.toGateway(b.index, a.index)
+    : world.betweenGateways(a.index, b.index)
 }
 
 interface Host {

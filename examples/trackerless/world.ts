@@ -48,12 +48,14 @@ export function createWorld(perPlace: number, seed: string): World {
   const gateways = PLACES.flatMap(({ hasGateway }, place) => (hasGateway ? [place] : []))
   const lines = peers.map(() => -4 * Math.log(1 - prng.next()))
   const way = (from: number, to: number) =>
-    (detours[Math.max(from, to)]![Math.min(from, to)]! * kilometres(PLACES[from]!, PLACES[to]!)) / 100
+    (detours[Math.max(from, to)]![Math.min(from, to)]! * kilometres(PLACES[from]!, PLACES[to]!)) /
+    100
   return {
     peers,
     gateways,
     between: (a, b) => way(peers[a]!, peers[b]!) + lines[a]! + lines[b]!,
-    toGateway: (peer, gateway) => way(peers[peer]!, gateways[gateway]!) + lines[peer]! + GATEWAY_LINE_MS,
+    toGateway: (peer, gateway) =>
+      way(peers[peer]!, gateways[gateway]!) + lines[peer]! + GATEWAY_LINE_MS,
     betweenGateways: (a, b) => (a === b ? 0 : way(gateways[a]!, gateways[b]!) + 2 * GATEWAY_LINE_MS)
   }
 }

@@ -13,7 +13,9 @@ swarm.on('warning', report)
 swarm.on('peer', (_, { id }) => console.log(`connected to ${id}`))
 
 if (role === 'share')
-  swarm.on('socket', (remote) => splice(remote, connect({ port: Number(port), allowHalfOpen: true })))
+  swarm.on('socket', (remote) =>
+    splice(remote, connect({ port: Number(port), allowHalfOpen: true }))
+  )
 else
   createServer({ allowHalfOpen: true }, async (local) => {
     local.on('error', report)

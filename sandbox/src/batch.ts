@@ -114,7 +114,12 @@ export class BatchRun implements PlannedJob {
     const mayWait = this.#batch.resumesInline && this.limits.isDeployed && !request.cache
     const reply = attempts.run(request, bounds, this.object, mayWait === true)
     if (reply?.ok && reply.decision === 'wait')
-      this.#waits(reply, { ...request, limits: this.limits, frame: request.frame.slice() }, undefined, true)
+      this.#waits(
+        reply,
+        { ...request, limits: this.limits, frame: request.frame.slice() },
+        undefined,
+        true
+      )
     else if (reply !== undefined) this.#take(reply, request, request)
     return reply !== undefined
   }
@@ -131,7 +136,8 @@ export class BatchRun implements PlannedJob {
   #dispatch(first: EventRequest, following: readonly EventRequest[]): Promise<void> {
     const requests = [first, ...following]
     // A job has one channel for rows, which passes each read on to the event that asks.
-    const rows: RowChannel | undefined = first.rows && ((asked) => requests[asked.event ?? 0]!.rows!(asked))
+    const rows: RowChannel | undefined =
+      first.rows && ((asked) => requests[asked.event ?? 0]!.rows!(asked))
     const job = following.length === 0 ? first : { ...first, rows, following }
     return new Promise((resolve, reject) => {
       this.#parts.executor.run(job, this.#batch.fairness ?? this.hash, (reply, workerId) => {
@@ -285,7 +291,14 @@ export class BatchRun implements PlannedJob {
   #request(invocation: Invocation, message: Uint8Array | undefined, bounds?: Bounds): EventRequest {
     const limits = bounds?.lower(this.limits) ?? this.limits
     const chain = this.#parts.nextChain()
-    const request = requestOf(invocation, this.hash, limits, chain, bounds?.limits.stateBytes, message)
+    const request = requestOf(
+      invocation,
+      this.hash,
+      limits,
+      chain,
+      bounds?.limits.stateBytes,
+      message
+    )
     request.isStored = true
     request.boxesKeys = this.#batch.boxesKeys === true
     return request
@@ -319,7 +332,12 @@ class StoredInvocation implements Invocation {
   readonly boxesKeys: boolean | undefined
   readonly #state: Uint8Array | undefined
 
-  constructor(batch: Batch, index: number, state: Uint8Array | undefined, local: Value | undefined) {
+  constructor(
+    batch: Batch,
+    index: number,
+    state: Uint8Array | undefined,
+    local: Value | undefined
+  ) {
     const { event, rows } = batch.events[index]!
     this.code = batch.code
     this.name = batch.name

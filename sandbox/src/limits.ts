@@ -87,7 +87,8 @@ function resolveLimits(base: Limits, overrides: Partial<Limits> | undefined): Li
   const limits: Record<string, number> = { ...base }
   for (const [name, value] of Object.entries(overrides)) {
     if (value === undefined) continue
-    if (!Object.hasOwn(MAXIMAL_LIMITS, name)) throw new RangeError(`there is no limit named ${name}`)
+    if (!Object.hasOwn(MAXIMAL_LIMITS, name))
+      throw new RangeError(`there is no limit named ${name}`)
     const max = MAXIMAL_LIMITS[name as keyof Limits]
     if (!Number.isInteger(value) || value < 1 || value > max) {
       throw new RangeError(`the limit ${name} must be an integer from 1 to ${max}, not ${value}`)

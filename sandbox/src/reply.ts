@@ -10,7 +10,13 @@ import { MAX_TEXT } from './machine/bootstrap.ts'
 import { NO_USAGE } from './machine/failures.ts'
 import { endOfMessage, messageAt, NO_BYTES, splitMessages } from './machine/frame.ts'
 import { handlerName } from './machine/handlers.ts'
-import type { Decision, EventType, InvocationError, MachineReply, MachineRequest } from './machine/outcome.ts'
+import type {
+  Decision,
+  EventType,
+  InvocationError,
+  MachineReply,
+  MachineRequest
+} from './machine/outcome.ts'
 import { MODULE_NAME, SourceMap, showOrigin } from './source-map.ts'
 import type { itemToCbor } from './translation/to-cbor.ts'
 import { Cursor } from './values/cursor.ts'
@@ -73,7 +79,8 @@ export function effectsOf(
   limits: Limits,
   translate?: typeof itemToCbor
 ): Effects {
-  const { decision, stateChanged, localChanged, repeatable, hasReadClock, handlers, usage, frame } = done
+  const { decision, stateChanged, localChanged, repeatable, hasReadClock, handlers, usage, frame } =
+    done
   const effects: Effects = {
     ok: true,
     decision: decision as Decision,
@@ -95,7 +102,8 @@ export function effectsOf(
   // A timer or a refused event has no reply.
   const isAnswered = decision !== 'refuse' && type !== 'timer'
   const scalar = localChanged ? NOT_SCALAR : scalarReplyIn(frame, limits)
-  if (scalar === NOT_SCALAR) return withOutput(effects, frame, invocation, limits, isAnswered, translate)
+  if (scalar === NOT_SCALAR)
+    return withOutput(effects, frame, invocation, limits, isAnswered, translate)
   if (isAnswered) effects.reply = scalar
   return effects
 }
@@ -110,7 +118,10 @@ const NOT_SCALAR = Symbol('not scalar')
 const WITHOUT_LOCAL = [VERSION, 0, TAG.array, 3, TAG.object, 0]
 
 /** A fast path: most handlers return only a short primitive, without `local` or actions. Reading that needs no `ValueReader`. */
-function scalarReplyIn(frame: Uint8Array, { stateBytes }: Limits): Value | undefined | typeof NOT_SCALAR {
+function scalarReplyIn(
+  frame: Uint8Array,
+  { stateBytes }: Limits
+): Value | undefined | typeof NOT_SCALAR {
   const secondAt = endOfMessage(frame, 0)
   // Ten times the bytes bound the reply's size, as in `within`. The frame must have no copies, and end with undefined for the actions.
   const isShort = 10 * (frame.length - secondAt) <= stateBytes
@@ -156,23 +167,30 @@ function withOutput(
   const second = messageAt(frame, secondAt)
   const reader = new ValueReader(second, invocation.boxesKeys)
   const copies =
-    copiesAt === frame.length ? NO_COPIES : new Copies(frame.subarray(copiesAt), invocation.boxesKeys)
+    copiesAt === frame.length
+      ? NO_COPIES
+      : new Copies(frame.subarray(copiesAt), invocation.boxesKeys)
   const local = within(reader, 'local', stateBytes, localSize, invocation) as PlainObject
-  const readReply = (from: ValueReader) => within(from, 'the reply', stateBytes, replySize, invocation)
+  const readReply = (from: ValueReader) =>
+    within(from, 'the reply', stateBytes, replySize, invocation)
   const hasAnswerData = reader.length > 3
   const mayBeLarge = second.length > SMALL_MESSAGE_BYTES
   // A translation does not build the reply's parts, of which there may be a million.
   const isTranslated = isAnswered && mayBeLarge && !hasAnswerData
-  const [storedReply, position] = (isTranslated && translate?.(second, reader.position, stateBytes)) || []
+  const [storedReply, position] =
+    (isTranslated && translate?.(second, reader.position, stateBytes)) || []
   if (position !== undefined) reader.position = position
   let answer = storedReply === undefined ? readReply(reader) : undefined
   const raw = reader.next('the actions', ACTION_BYTES) as unknown as RawAction[] | undefined
-  const actions = raw === undefined ? [] : withData(raw, copies, ACTION_BYTES - reader.spent, invocation.code)
-  for (const warning of copies.warnings) actions.push({ type: 'log', text: WARNING_PREFIX + warning })
+  const actions =
+    raw === undefined ? [] : withData(raw, copies, ACTION_BYTES - reader.spent, invocation.code)
+  for (const warning of copies.warnings)
+    actions.push({ type: 'log', text: WARNING_PREFIX + warning })
   if (hasAnswerData) answer = copies.resolve(readReply(reader), readReply)
   if (effects.localChanged) effects.local = local
   if (isAnswered) effects.reply = answer
-  effects.actions = effects.decision === 'refuse' ? actions.filter(({ type }) => type === 'log') : actions
+  effects.actions =
+    effects.decision === 'refuse' ? actions.filter(({ type }) => type === 'log') : actions
   if (storedReply === undefined) return effects
   const get = () => decodeValue(storedReply, 'the reply', storedReply.length)
   return Object.defineProperties(effects, {
@@ -246,7 +264,10 @@ class Copies {
   }
 
   /** @param data a primitive, or `[the index of a copy]` */
-  resolve(data: Value | undefined, read: (copy: ValueReader) => Value | undefined): Value | undefined {
+  resolve(
+    data: Value | undefined,
+    read: (copy: ValueReader) => Value | undefined
+  ): Value | undefined {
     if (data === undefined || !isArray(data)) return data
     return read(new ValueReader(this.#messages[data[0] as number]!, this.#boxesKeys))
   }
@@ -264,14 +285,21 @@ type RawAction =
  * Replaces the references to copies in the actions by their data, and translates the positions in log lines.
  * @param room the bytes that all the data may take @throws ValueError, SizeError
  */
-function withData(actions: readonly RawAction[], copies: Copies, room: number, code: string): Action[] {
+function withData(
+  actions: readonly RawAction[],
+  copies: Copies,
+  room: number,
+  code: string
+): Action[] {
   let left = room
   const resolve = (data: Value | undefined, name: string) =>
     copies.resolve(data, (reader) => {
       try {
         return reader.next(name, left)
       } catch (error) {
-        throw error instanceof SizeError ? new SizeError('the actions', ACTION_BYTES, ACTION_BYTES) : error
+        throw error instanceof SizeError
+          ? new SizeError('the actions', ACTION_BYTES, ACTION_BYTES)
+          : error
       } finally {
         left -= reader.spent
       }
@@ -285,8 +313,15 @@ function withData(actions: readonly RawAction[], copies: Copies, room: number, c
         const args = action.args.map(
           ({ value }, index) => resolve(value, `${name}: arguments[${index}]`) ?? null
         )
-        const undefinedAt = action.args.flatMap(({ value }, index) => (value === undefined ? index : []))
-        return { ...action, args, ...(undefinedAt.length > 0 && { undefinedAt }), ...optionsOf(action, name) }
+        const undefinedAt = action.args.flatMap(({ value }, index) =>
+          value === undefined ? index : []
+        )
+        return {
+          ...action,
+          args,
+          ...(undefinedAt.length > 0 && { undefinedAt }),
+          ...optionsOf(action, name)
+        }
       }
       case 'log':
         return { ...action, text: translated(action.text, code) }
@@ -297,7 +332,8 @@ function withData(actions: readonly RawAction[], copies: Copies, room: number, c
         // machine/journal.ts limits the total size of an event's bodies, and the sandbox's caller limits each body.
         const read = (reader: ValueReader) => reader.next('the body', MAXIMAL_LIMITS.stateBytes)
         const body =
-          action.body && [action.body].flat().map((piece) => copies.resolve(piece as Value, read) ?? null)
+          action.body &&
+          [action.body].flat().map((piece) => copies.resolve(piece as Value, read) ?? null)
         return { ...action, ...optionsOf(action, 'the request'), ...(body && { body }) }
       }
       case 'reply': {
@@ -356,7 +392,9 @@ export function undecodable(
 }
 
 function withLogs(failed: Failed, logs: readonly string[], { code }: Invocation): Failed {
-  return logs.length === 0 ? failed : { ...failed, logs: logs.map((line) => translated(line, code)) }
+  return logs.length === 0
+    ? failed
+    : { ...failed, logs: logs.map((line) => translated(line, code)) }
 }
 
 function placed(error: InvocationError, { name, code }: Invocation): InvocationError {
@@ -365,14 +403,20 @@ function placed(error: InvocationError, { name, code }: Invocation): InvocationE
   if (name === undefined) return error
   const named = (text: string) => text.replaceAll(MODULE_NAME, name)
   const { message, stack } = error
-  return { ...error, message: named(message), ...(stack === undefined ? {} : { stack: named(stack) }) }
+  return {
+    ...error,
+    message: named(message),
+    ...(stack === undefined ? {} : { stack: named(stack) })
+  }
 }
 
 function atOrigin({ line, column, ...error }: InvocationError, map: SourceMap): InvocationError {
   const { stack = '' } = error
   const origin = map.firstIn(stack)
   const place =
-    origin === undefined ? '' : `, ${error.limit === undefined ? 'at' : 'near'} ${showOrigin(origin)}`
+    origin === undefined
+      ? ''
+      : `, ${error.limit === undefined ? 'at' : 'near'} ${showOrigin(origin)}`
   // A package that fails while it starts may have no line of the author's in its stack.
   const library = error.code === 'CODE_INVALID' ? map.packageIn(stack) : undefined
   const within = library === undefined ? '' : `, in the package ${library}`
@@ -401,7 +445,14 @@ export function rejected(error: unknown, usage = NO_USAGE, event?: EventType): F
     return failed({ code: 'VALUE_INVALID', message: error.message, ...handler })
   if (error instanceof SizeError) {
     const { message, used, allowed } = error
-    return failed({ code: 'STATE_TOO_LARGE', message, ...handler, limit: 'stateBytes', used, allowed })
+    return failed({
+      code: 'STATE_TOO_LARGE',
+      message,
+      ...handler,
+      limit: 'stateBytes',
+      used,
+      allowed
+    })
   }
   if (!(error instanceof ModelError)) throw error
   const code = error.code === 'VALUE_TOO_LARGE' ? error.code : 'VALUE_INVALID'

@@ -41,7 +41,12 @@ export function encodeResults(results: readonly CallResult[], { stateBytes }: Li
     name: `the result of call ${result.id}`,
     value: result.ok
       ? { id: result.id, ok: true, value: result.value }
-      : { id: result.id, ok: false, code: String(result.error.code), message: String(result.error.message) },
+      : {
+          id: result.id,
+          ok: false,
+          code: String(result.error.code),
+          message: String(result.error.message)
+        },
     maxBytes,
     // The answers of replicas come as { value: [{ node, value }] }.
     wrapping: 3
@@ -97,7 +102,8 @@ export function requestOf(
   // A caller that is passed to the handler has been encoded by now, so reading it cannot run a getter.
   const place = ARGUMENTS[type].includes(CALLER) ? event.caller?.coordinates : undefined
   const coordinates = () => encodeCoordinates(place, node?.coordinates, seed, maxBytes)
-  const isLazy = attemptBytes !== undefined && hasStandardShape(place) && hasStandardShape(node?.coordinates)
+  const isLazy =
+    attemptBytes !== undefined && hasStandardShape(place) && hasStandardShape(node?.coordinates)
   return {
     code,
     hash,
@@ -131,13 +137,18 @@ function writeInvocation(
   const { event, local = EMPTY, withholdLocal = false, key, node } = invocation
   const { type } = event
   const state = stateMessage === undefined ? invocation.state : undefined
-  if (state !== undefined && !isPlainObject(state)) throw new ValueError('the state', 'is not a plain object')
+  if (state !== undefined && !isPlainObject(state))
+    throw new ValueError('the state', 'is not a plain object')
   if (!isPlainObject(local)) throw new ValueError('local', 'is not a plain object')
   // The time travels outside the frame, so that the frame does not vary with it.
   if (!Number.isFinite(event.time)) throw new ValueError('the time', `is ${event.time}`)
   messages.begin(3)
   if (stateMessage === undefined)
-    messages.part('the state', state ?? (CREATING_EVENTS.has(type) ? undefined : EMPTY), storedBytes)
+    messages.part(
+      'the state',
+      state ?? (CREATING_EVENTS.has(type) ? undefined : EMPTY),
+      storedBytes
+    )
   messages.part("the node's id", node?.id ?? '', maxBytes)
   messages.part("the node's address", node?.address ?? '', maxBytes)
   if (stateMessage === undefined) messages.end()
@@ -155,7 +166,12 @@ function writeInvocation(
   messages.end()
 }
 
-function writeArgument(messages: Messages, argument: Argument, event: SandboxEvent, maxBytes: number): void {
+function writeArgument(
+  messages: Messages,
+  argument: Argument,
+  event: SandboxEvent,
+  maxBytes: number
+): void {
   const { name, field, without, wrapping } = argument
   messages.part(name, field && event[field], maxBytes, without, wrapping)
 }
@@ -186,7 +202,8 @@ function encodeCoordinates(
 function hasStandardShape(place: Coordinates | undefined): boolean {
   if (place === undefined) return true
   if (!isPlainObject(place)) return false
-  for (const name in place) if (name !== 'vector' && name !== 'height' && name !== 'error') return false
+  for (const name in place)
+    if (name !== 'vector' && name !== 'height' && name !== 'error') return false
   const { vector, height, error } = place
   return (
     Array.isArray(vector) &&
@@ -204,7 +221,12 @@ interface Argument extends Omit<Part, 'value' | 'maxBytes'> {
   readonly field?: keyof SandboxEvent
 }
 
-const CALLER: Argument = { name: 'the caller', field: 'caller', without: 'coordinates', wrapping: 1 }
+const CALLER: Argument = {
+  name: 'the caller',
+  field: 'caller',
+  without: 'coordinates',
+  wrapping: 1
+}
 const INCOMING: Argument = { name: 'the incoming value', field: 'incoming' }
 const NONE: Argument = { name: 'an argument' }
 

@@ -13,7 +13,12 @@ import { ATTEMPT, LimitSets, type Limits, SANDBOX_LIMITS } from './limits.ts'
 import { chainLost } from './machine/failures.ts'
 import { NO_BYTES } from './machine/frame.ts'
 import { workOf } from './machine/in-turn.ts'
-import { type EventRequest, isWaiting, type MachineReply, type MachineRequest } from './machine/outcome.ts'
+import {
+  type EventRequest,
+  isWaiting,
+  type MachineReply,
+  type MachineRequest
+} from './machine/outcome.ts'
 import { OpenChains } from './open-chains.ts'
 import { Attempts } from './pool/attempts.ts'
 import type { Executor, WorkerId } from './pool/job.ts'
@@ -103,7 +108,8 @@ export async function createSandbox(options: SandboxOptions = {}): Promise<Sandb
     const executor = withLanes(new Pool(module, Math.max(1, workers), supervision))
     return new MeteredSandbox(executor, limits, await Attempts.start(module))
   }
-  const executor = workers === 0 ? new OwnThread(await module) : withLanes(await Pool.start(module, workers))
+  const executor =
+    workers === 0 ? new OwnThread(await module) : withLanes(await Pool.start(module, workers))
   return new MeteredSandbox(executor, limits)
 }
 
@@ -111,7 +117,12 @@ export async function createSandbox(options: SandboxOptions = {}): Promise<Sandb
 function probeRequest(): MachineRequest {
   const code = 'export default { onGet() {} }'
   const limits = new LimitSets({ wallClockMs: 4_000 }).of(undefined)
-  return requestOf({ code, event: { type: 'get', time: 0, seed: '' } }, new Hashes().of(code), limits, 0)
+  return requestOf(
+    { code, event: { type: 'get', time: 0, seed: '' } },
+    new Hashes().of(code),
+    limits,
+    0
+  )
 }
 
 /** The last id of a chain. All sandboxes of a thread share it, so that the chain of a closed sandbox is not mistaken for one of its successor. */
@@ -123,7 +134,9 @@ class MeteredSandbox implements Sandbox, BatchParts {
   readonly #limits: LimitSets
   readonly #hashes = new Hashes()
   readonly #caches = new Caches()
-  readonly #chains = new OpenChains<SuspendedHandler>(SANDBOX_LIMITS.chainMs, (begun) => this.giveUp(begun))
+  readonly #chains = new OpenChains<SuspendedHandler>(SANDBOX_LIMITS.chainMs, (begun) =>
+    this.giveUp(begun)
+  )
   attempts: Attempts | undefined
 
   constructor(executor: Executor, limits: LimitSets, attempts?: Attempts) {
@@ -268,13 +281,15 @@ function checkedResults(
   const ids = new Set(results.map(({ id }) => id))
   if (ids.size < results.length) throw new RangeError('a call has two results')
   for (const id of ids) {
-    if (!outstanding.has(id)) throw new RangeError(`the chain does not wait for a call with the id ${id}`)
+    if (!outstanding.has(id))
+      throw new RangeError(`the chain does not wait for a call with the id ${id}`)
   }
   if (results.length === 0) throw new RangeError('there are no results to resume with')
   try {
     return encodeResults(results, limits)
   } catch (error) {
-    if (error instanceof ValueError || error instanceof SizeError) throw new RangeError(error.message)
+    if (error instanceof ValueError || error instanceof SizeError)
+      throw new RangeError(error.message)
     throw error
   }
 }

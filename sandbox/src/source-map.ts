@@ -26,7 +26,9 @@ const FIELDS = 5
 
 export class SourceMap {
   /** Decoded maps by their code, up to this many characters of code. The largest source fits. */
-  static readonly #known = new LRUCache<string, { map: SourceMap | undefined }>({ maxSize: 9_000_000 })
+  static readonly #known = new LRUCache<string, { map: SourceMap | undefined }>({
+    maxSize: 9_000_000
+  })
   readonly #sources: readonly unknown[]
   /** Line, column, source, its line and its column, for each segment in order. Arrays of their own would take ten times the memory. */
   readonly #segments: Int32Array
@@ -118,7 +120,11 @@ export class SourceMap {
     if (foundLine !== line) return undefined
     const file = this.#sources[source]
     if (typeof file !== 'string') return undefined
-    return { file: file.slice(0, NAME_CHARACTERS).toWellFormed(), line: ownLine + 1, column: ownColumn + 1 }
+    return {
+      file: file.slice(0, NAME_CHARACTERS).toWellFormed(),
+      line: ownLine + 1,
+      column: ownColumn + 1
+    }
   }
 }
 

@@ -73,14 +73,18 @@ describe('attempts: what is short', () => {
       const here = sandbox.attempt(invocation) ?? (await sandbox.invoke(invocation))
       const there = await worker.invoke(invocation)
       // Each sandbox numbers its chains.
-      if (here.ok && there.ok && here.chain !== undefined) Object.assign(here, { chain: there.chain })
+      if (here.ok && there.ok && here.chain !== undefined)
+        Object.assign(here, { chain: there.chain })
       assert.equal(comparable(here), comparable(there))
       await sandbox.close()
     })
 
   it('gets coordinates as in a worker, and invalid ones are refused', async () => {
     const place = { vector: [1, 2.5], height: 0.5, error: 0.1 }
-    const code = object('onGet (caller)', 'return [caller.coordinates, comet.coordinates() ?? null]')
+    const code = object(
+      'onGet (caller)',
+      'return [caller.coordinates, comet.coordinates() ?? null]'
+    )
     const at = (caller: object, own?: object) =>
       ({
         code,
@@ -107,8 +111,14 @@ describe('attempts: what is short', () => {
   })
 
   it('is not what is large', () => {
-    assert.equal(both.attempt(got(GREETING, { state: { value: 'x'.repeat(ATTEMPT.frameBytes) } })), undefined)
-    assert.equal(both.attempt(got(`${GREETING} // ${'x'.repeat(ATTEMPT.limits.sourceBytes)}`)), undefined)
+    assert.equal(
+      both.attempt(got(GREETING, { state: { value: 'x'.repeat(ATTEMPT.frameBytes) } })),
+      undefined
+    )
+    assert.equal(
+      both.attempt(got(`${GREETING} // ${'x'.repeat(ATTEMPT.limits.sourceBytes)}`)),
+      undefined
+    )
   })
 
   it('is nothing where no attempts are made, or the sandbox is closed', async () => {
@@ -141,8 +151,11 @@ describe('attempts: attacks', async () => {
         for (const step of stepsOf(source)) {
           const invocation = invocationOf(step)
           const here = sandbox.attempt(invocation)
-          if (here !== undefined) assert.equal(comparable(here), comparable(await worker.invoke(invocation)))
-          const { steps } = machine.attempt(request(invocation.code, { type: invocation.event.type }))
+          if (here !== undefined)
+            assert.equal(comparable(here), comparable(await worker.invoke(invocation)))
+          const { steps } = machine.attempt(
+            request(invocation.code, { type: invocation.event.type })
+          )
           assert.ok(steps <= MOST_STEPS, `${steps} steps`)
         }
       await sandbox.close()
@@ -192,7 +205,8 @@ describe('attempts: codes that take too much', () => {
     // What a second holds, and the one that empties it.
     assert.equal(attempted, Math.ceil((1_000 * ATTEMPT.stepsPerMs) / COSTLY))
     const before = attempted
-    for (now = 1; now <= 100; now++) for (let index = 0; index < 3; index++) ask(`${LOOP} // ${now} ${index}`)
+    for (now = 1; now <= 100; now++)
+      for (let index = 0; index < 3; index++) ask(`${LOOP} // ${now} ${index}`)
     assert.ok(attempted - before <= (100 * ATTEMPT.stepsPerMs) / COSTLY + 1)
     assert.ok(attempted > before)
   })

@@ -35,7 +35,9 @@ test('after the loss of a worker, only the event that has caused it fails', asyn
     state: encodeValue({ times: [] }),
     events: [0, 1, 2].map((time) => ({ event: event('get', { time }) })),
     take: (outcome: StoredOutcome) =>
-      outcomes.push('stored' in outcome ? decodeValue(outcome.stored) : !outcome.ok && outcome.error.code) > 0
+      outcomes.push(
+        'stored' in outcome ? decodeValue(outcome.stored) : !outcome.ok && outcome.error.code
+      ) > 0
   }
   await new BatchRun(batch, parts, 'hash', DEFAULT_LIMITS).run()
   assert.deepEqual(outcomes, [{ times: [0] }, 'WALL_CLOCK_EXCEEDED', { times: [0, 2] }])

@@ -54,7 +54,12 @@ function objectNamed(name: string) {
   let stored = { state: encodeValue({ items: [] }), stamp: undefined as number | undefined }
   return {
     items: () => (decodeValue(stored.state) as { items: Value[] }).items,
-    async call(how: string, item: Value = null, isCommitted = true, code = CODE): Promise<StoredOutcome> {
+    async call(
+      how: string,
+      item: Value = null,
+      isCommitted = true,
+      code = CODE
+    ): Promise<StoredOutcome> {
       const found: StoredOutcome[] = []
       await sandbox.run({
         code,
@@ -62,7 +67,9 @@ function objectNamed(name: string) {
         fairness: name,
         state: stored.state,
         cache: { name, stamp: stored.stamp },
-        events: [{ event: { type: 'get', caller: { id: 'n', payload: [how, item] }, time: 0, seed: '' } }],
+        events: [
+          { event: { type: 'get', caller: { id: 'n', payload: [how, item] }, time: 0, seed: '' } }
+        ],
         take: (outcome) => found.push(outcome) > 0
       })
       const outcome = found[0]!
@@ -98,7 +105,8 @@ test('a default value that one event has changed and stored is as it was loaded 
 test('a cache holds what was committed, and is loaded once, whatever fails or is discarded in between', async () => {
   const prng = createPrng('caches')
   const objects = ['a', 'b', 'c'].map(objectNamed)
-  for (const object of objects) assert.equal(replyOf(await object.call('adds', 'first')).isLoaded, true)
+  for (const object of objects)
+    assert.equal(replyOf(await object.call('adds', 'first')).isLoaded, true)
   for (let round = 0; round < 150; round++) {
     const object = prng.pick(objects)
     const how = prng.pick(['adds', 'adds', 'is long', 'throws', 'overflows', 'ignores', 'litters'])
@@ -141,14 +149,18 @@ test('a cache that grows without end fails the call that takes it beyond the lim
   for (const _ of [1, 2]) assert.equal((await object.call('hoards')).ok, true)
   const outcome = await object.call('hoards')
   assert.equal(!outcome.ok && outcome.error.code, 'MEMORY_EXCEEDED')
-  assert.match(outcome.ok ? '' : outcome.error.message, /the cache has grown to [\d,]+ of 2,000,000 bytes/)
+  assert.match(
+    outcome.ok ? '' : outcome.error.message,
+    /the cache has grown to [\d,]+ of 2,000,000 bytes/
+  )
   assert.equal(replyOf(await object.call('adds', 1)).isLoaded, true)
 })
 
 test('a job that its worker hands back keeps its heap', async () => {
   const objects = ['g', 'h', 'i', 'j', 'k', 'l'].map(objectNamed)
   // Quick calls lower the estimate, so that the next ones are dispatched together, behind one that takes far longer.
-  for (let round = 0; round < 10; round++) for (const object of objects) await object.call('adds', round)
+  for (let round = 0; round < 10; round++)
+    for (const object of objects) await object.call('adds', round)
   const outcomes = await Promise.all(
     objects.map((object, at) => object.call(at % 3 ? 'adds' : 'is long', 10))
   )
@@ -225,10 +237,17 @@ test('a heap is freed as soon as its object drops it, or outgrows its buffer', a
   const limits = new LimitSets({}, deployedLimits).of(undefined, true)
   let stamp = 0
   const run = (how: string, heap?: KeptHeap) => {
-    const event = { type: 'get', caller: { id: 'n', payload: [how, 1] }, time: 0, seed: '' } as const
+    const event = {
+      type: 'get',
+      caller: { id: 'n', payload: [how, 1] },
+      time: 0,
+      seed: ''
+    } as const
     const request = requestOf({ code: CODE, state: { items: [] }, event }, 'h', limits, 0)
-    return machines.run({ ...request, cache: { heap, stamp: ++stamp, maxBytes: limits.memoryBytes } }).cache
-      ?.heap
+    return machines.run({
+      ...request,
+      cache: { heap, stamp: ++stamp, maxBytes: limits.memoryBytes }
+    }).cache?.heap
   }
   const small = run('adds')!
   const large = run('hoards', small)!

@@ -29,7 +29,11 @@ before(async () => {
 })
 
 function begin(body: string, more: Partial<Invocation> = {}): Promise<Outcome> {
-  return sandbox.invoke({ code: object('async onGet (caller)', body), event: event('get'), ...more })
+  return sandbox.invoke({
+    code: object('async onGet (caller)', body),
+    event: event('get'),
+    ...more
+  })
 }
 
 async function waits(outcome: Outcome | Promise<Outcome>): Promise<Waiting> {
@@ -54,18 +58,26 @@ const value = (id: number, value: Value): CallResult => ({ id, ok: true, value }
 
 test('a handler waits for a get and continues with what it brought', async () => {
   const asked = await waits(
-    begin('const other = await comet.get("other", ["a", "b"]); this.seen = other.n; return [other, this]', {
-      state: { n: 1 }
-    })
+    begin(
+      'const other = await comet.get("other", ["a", "b"]); this.seen = other.n; return [other, this]',
+      {
+        state: { n: 1 }
+      }
+    )
   )
   assert.deepEqual(asked.actions, [{ id: 1, type: 'get', key: 'other', nodes: ['a', 'b'] }])
-  const outcome = await sandbox.resume(asked.chain, [value(1, { n: 5, deep: [1n, Uint8Array.of(1)] })])
+  const outcome = await sandbox.resume(asked.chain, [
+    value(1, { n: 5, deep: [1n, Uint8Array.of(1)] })
+  ])
   assert.ok(outcome.ok)
   assert.deepEqual(outcome.reply, [
     { n: 5, deep: [1n, Uint8Array.of(1)] },
     { n: 1, seen: 5 }
   ])
-  assert.deepEqual([outcome.state, outcome.stateChanged, outcome.chain], [{ n: 1, seen: 5 }, true, undefined])
+  assert.deepEqual(
+    [outcome.state, outcome.stateChanged, outcome.chain],
+    [{ n: 1, seen: 5 }, true, undefined]
+  )
   assert.ok(outcome.usage.instructions > asked.usage.instructions)
 })
 
@@ -115,7 +127,10 @@ test('the code of a thrown value is reported, however the object built it', asyn
     return [outcome.error.thrown, outcome.error.message]
   }
   assert.deepEqual(await thrown('{ value: "OWN_1" }'), ['OWN_1', 'onGet threw Error [OWN_1]: m'])
-  assert.deepEqual(await thrown('{ get () { return "LAZY" } }'), ['LAZY', 'onGet threw Error [LAZY]: m'])
+  assert.deepEqual(await thrown('{ get () { return "LAZY" } }'), [
+    'LAZY',
+    'onGet threw Error [LAZY]: m'
+  ])
   for (const odd of [
     '{ value: "small" }',
     '{ value: "TWO\\nLINES" }',
@@ -198,7 +213,11 @@ test('events decide as without waiting: update, put, delete, timer', async () =>
     ['refuse', { n: 1 }, false]
   )
   assert.deepEqual(
-    await finish({ code: object('a: 1, async onPut ()', wait), event: event('put'), state: { n: 1 } }),
+    await finish({
+      code: object('a: 1, async onPut ()', wait),
+      event: event('put'),
+      state: { n: 1 }
+    }),
     ['keep', { a: 1, n: 1 }, true]
   )
   assert.deepEqual(
@@ -226,8 +245,14 @@ test('there are no calls in onMerge and while a module loads', async () => {
       event: event('merge', { siblings: [] })
     })
     assert.ok(!merge.ok && /not available in onMerge/.test(merge.error.message), comparable(merge))
-    const load = await sandbox.invoke({ code: `comet.${call}; export default {}`, event: event('load') })
-    assert.ok(!load.ok && /not available while the module loads/.test(load.error.message), comparable(load))
+    const load = await sandbox.invoke({
+      code: `comet.${call}; export default {}`,
+      event: event('load')
+    })
+    assert.ok(
+      !load.ok && /not available while the module loads/.test(load.error.message),
+      comparable(load)
+    )
   }
 })
 
@@ -255,15 +280,20 @@ test('what is no key, no list of nodes or no value is refused', async () => {
     const outcome = await begin(`comet.get("y"); await comet.put("x", ${data})`)
     assert.ok(!outcome.ok && outcome.error.code === 'VALUE_INVALID', comparable(outcome))
   }
-  const large = await begin('await comet.put("x", "y".repeat(2000))', { limits: { stateBytes: 1000 } })
+  const large = await begin('await comet.put("x", "y".repeat(2000))', {
+    limits: { stateBytes: 1000 }
+  })
   assert.ok(!large.ok && large.error.code === 'STATE_TOO_LARGE', comparable(large))
 })
 
 test('lookup without a key is of the own one; a get carries its payload, checked as any value', async () => {
   const { actions } = await waits(
-    begin('comet.lookup(undefined, () => {}); comet.get("k", ["n"], { p: 1 }); await comet.get("k")', {
-      key: 'own'
-    })
+    begin(
+      'comet.lookup(undefined, () => {}); comet.get("k", ["n"], { p: 1 }); await comet.get("k")',
+      {
+        key: 'own'
+      }
+    )
   )
   assert.deepEqual(actions, [
     { id: 1, type: 'lookup', key: 'own' },
@@ -350,7 +380,10 @@ test('chains continue in their own workers while others keep them busy', async (
     })
   )
   const chains = Array.from({ length: 100 }, async (_, index) => {
-    const code = object('async onGet ()', `return [await comet.get("a"), await comet.get("b"), ${index % 7}]`)
+    const code = object(
+      'async onGet ()',
+      `return [await comet.get("a"), await comet.get("b"), ${index % 7}]`
+    )
     const first = await waits(own.invoke({ code, event: event('get') }))
     const second = await waits(own.resume(first.chain, [value(1, index)]))
     assert.equal(second.chain, first.chain)
@@ -420,7 +453,10 @@ test('one budget holds for the whole chain', async () => {
   ] as const) {
     assert.ok((await all({ [limit]: used })).ok)
     const below = await all({ [limit]: used - 1 })
-    assert.ok(!below.ok && below.error.code === code && below.error.limit === limit, comparable(below))
+    assert.ok(
+      !below.ok && below.error.code === code && below.error.limit === limit,
+      comparable(below)
+    )
     assert.deepEqual(
       [below.error.used, below.error.allowed, below.usage[limit]],
       [used - 1, used - 1, used - 1]
@@ -433,7 +469,10 @@ test('one budget holds for the whole chain', async () => {
   assert.ok(!full.ok && full.error.code === 'MEMORY_EXCEEDED', comparable(full))
   const results = await waits(begin('await comet.get("a")'))
   const received = await sandbox.resume(results.chain, [value(1, 'x'.repeat(101_000))])
-  assert.ok(received.ok && received.usage.memory < 5_000, 'results are input, not the memory of the handler')
+  assert.ok(
+    received.ok && received.usage.memory < 5_000,
+    'results are input, not the memory of the handler'
+  )
 })
 
 test('a handler that breaks what it can reach still only fails itself', async () => {
@@ -463,7 +502,8 @@ test('a handler that breaks what it can reach still only fails itself', async ()
         [result]
       )
       assert.ok(
-        end.ok || ['INSTRUCTIONS_EXCEEDED', 'HANDLER_THREW', 'PROMISE_PENDING'].includes(end.error.code),
+        end.ok ||
+          ['INSTRUCTIONS_EXCEEDED', 'HANDLER_THREW', 'PROMISE_PENDING'].includes(end.error.code),
         `${breakage}: ${comparable(end)}`
       )
     }
@@ -562,7 +602,10 @@ test('nothing remains of a chain that ended, failed or was dropped', () => {
   assert.equal(machine.kept.chains, 0)
   const endless = object('async onGet ()', 'await comet.get("a"); for (;;);')
   start(machine, 3, 1, endless)
-  assert.equal((goOn(machine, 3, 1) as { error: { code: string } }).error.code, 'INSTRUCTIONS_EXCEEDED')
+  assert.equal(
+    (goOn(machine, 3, 1) as { error: { code: string } }).error.code,
+    'INSTRUCTIONS_EXCEEDED'
+  )
   assert.equal(machine.kept.chains, 0)
   start(machine, 4, 1)
   machine.run({ ...request(WAITS), type: 'drop', chain: 4 })
@@ -573,7 +616,8 @@ test('nothing remains of a chain that ended, failed or was dropped', () => {
 
 test('when there is no room, the handler that wants to wait fails, and nobody else', () => {
   const machine = new Machine(module, 1e8)
-  for (let chain = 1; chain <= SANDBOX_LIMITS.chains; chain++) assert.ok(start(machine, chain, 1).ok)
+  for (let chain = 1; chain <= SANDBOX_LIMITS.chains; chain++)
+    assert.ok(start(machine, chain, 1).ok)
   const full = start(machine, 9999, 1)
   assert.ok(!full.ok && full.error.code === 'BUSY', comparableReply(full))
   assert.ok(goOn(machine, 1, 1, 2).ok)
@@ -592,7 +636,10 @@ test('when there is no room, the handler that wants to wait fails, and nobody el
       break
     }
   }
-  assert.ok(chain > SANDBOX_LIMITS.chainBytes / 160_000 && chain < SANDBOX_LIMITS.chains, `${chain}`)
+  assert.ok(
+    chain > SANDBOX_LIMITS.chainBytes / 160_000 && chain < SANDBOX_LIMITS.chains,
+    `${chain}`
+  )
   assert.ok(large.kept.chains <= SANDBOX_LIMITS.chainBytes)
 })
 

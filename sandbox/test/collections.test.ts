@@ -71,7 +71,10 @@ test('a module that replaces what belongs to Map and Set does not run on their w
     prototype[name] = () => { throw new Error('ran') }
     Function.prototype.call = globalThis.Map = globalThis.Set = undefined`
   const state = { map: new Map([[new Set([1]), new Set([2])]]) }
-  assert.deepEqual(await reply(sandbox, '', { code: object('onGet ()', 'return this', head), state }), state)
+  assert.deepEqual(
+    await reply(sandbox, '', { code: object('onGet ()', 'return this', head), state }),
+    state
+  )
 })
 
 test('reading a large Map costs the handler no instructions, and any stored collection can be read again', async () => {

@@ -53,7 +53,10 @@ test('upgrade makes the state of the code’s own data and the former state', as
     return outcome.ok ? [outcome.decision, outcome.state] : outcome.error.code
   }
   assert.deepEqual(await decided(''), ['keep', { a: 1 }])
-  assert.deepEqual(await decided('this.a = previous.b; this.by = caller.id'), ['keep', { a: 2, by: 'alice' }])
+  assert.deepEqual(await decided('this.a = previous.b; this.by = caller.id'), [
+    'keep',
+    { a: 2, by: 'alice' }
+  ])
   assert.deepEqual(await decided('return previous'), ['keep', { b: 2 }])
   assert.deepEqual((await decided('return null'))[0], 'refuse')
   assert.equal(await decided('return 5'), 'VALUE_INVALID')
@@ -64,7 +67,10 @@ test('comet.answer is the reply of an event that has a client, unless its handle
     (await ok({ code: object(handler, body), event: event(type, { incoming: {} }) })).reply
   assert.equal(await answered('onPut ()', 'put', 'comet.answer(5)'), 5)
   assert.equal(await answered('onUpdate ()', 'update', 'comet.answer(5); comet.answer(6)'), 6)
-  assert.equal(await answered('onUpdate (incoming)', 'update', 'comet.answer(); return incoming'), null)
+  assert.equal(
+    await answered('onUpdate (incoming)', 'update', 'comet.answer(); return incoming'),
+    null
+  )
   assert.equal(await answered('onUpdate ()', 'update', 'comet.answer(5); return null'), undefined)
   assert.equal(await answered('onDelete ()', 'delete', 'comet.answer(5); return true'), 5)
   assert.equal(await answered('onGet ()', 'get', 'comet.answer(5)'), 5)
@@ -120,7 +126,11 @@ test('update: the old object decides', async () => {
   assert.equal(await update('return "text"'), 'VALUE_INVALID')
   for (const incoming of [5, 'text', true, [1, { a: 2 }], 7n, Uint8Array.of(1)]) {
     const code = object('onUpdate (incoming)', 'return incoming')
-    const error = await failure({ code, event: event('update', { incoming }), state: { value: 'old' } })
+    const error = await failure({
+      code,
+      event: event('update', { incoming }),
+      state: { value: 'old' }
+    })
     assert.equal(error.code, 'VALUE_INVALID')
   }
   const without = await ok({
@@ -132,8 +142,15 @@ test('update: the old object decides', async () => {
 })
 
 test('get without a handler answers with the state', async () => {
-  const outcome = await ok({ code: 'export default { a: 1 }', event: event('get'), state: { a: 2 } })
-  assert.deepEqual([outcome.decision, outcome.reply, outcome.stateChanged], ['keep', { a: 2 }, false])
+  const outcome = await ok({
+    code: 'export default { a: 1 }',
+    event: event('get'),
+    state: { a: 2 }
+  })
+  assert.deepEqual(
+    [outcome.decision, outcome.reply, outcome.stateChanged],
+    ['keep', { a: 2 }, false]
+  )
 })
 
 test('get may change the state, answer this, and call its own methods', async () => {
@@ -154,7 +171,10 @@ test('own properties of this are exactly the state', async () => {
 
 test('a rewritten but equal state is not a change, but another order of its keys is', async () => {
   const code = `export default { onGet () { const { a, b } = this; delete this.a; delete this.b; this.b = b; this.c = undefined; this.a = a } }`
-  assert.equal((await ok({ code, event: event('get'), state: { b: 'x', a: 1.5 } })).stateChanged, false)
+  assert.equal(
+    (await ok({ code, event: event('get'), state: { b: 'x', a: 1.5 } })).stateChanged,
+    false
+  )
   const { stateChanged, state } = await ok({ code, event: event('get'), state: { a: 1.5, b: 'x' } })
   assert.deepEqual([stateChanged, Object.keys(state!)], [true, ['b', 'a']])
 })
@@ -183,7 +203,10 @@ test('timer gets the timer and may change both states', async () => {
 test('merge is pure', async () => {
   const siblings = [{ state: { n: 1 } }, { state: { n: 2 } }]
   const merge = (body: string) =>
-    sandbox.invoke({ code: object('onMerge (siblings)', body), event: event('merge', { siblings }) })
+    sandbox.invoke({
+      code: object('onMerge (siblings)', body),
+      event: event('merge', { siblings })
+    })
   const merged = await merge('return { n: siblings.reduce((sum, { state }) => sum + state.n, 0) }')
   assert.ok(merged.ok)
   assert.deepEqual([merged.decision, merged.state], ['keep', { n: 3 }])
@@ -217,14 +240,20 @@ test('comet answers with the event’s time, the node and the key', async () => 
 })
 
 test('comet.remaining counts down by the instructions between two calls', async () => {
-  const [first, second] = (await reply(sandbox, 'return [comet.remaining(), comet.remaining()]')) as number[]
+  const [first, second] = (await reply(
+    sandbox,
+    'return [comet.remaining(), comet.remaining()]'
+  )) as number[]
   assert.ok(first! < 100_000 && first! > 99_980)
   assert.equal(first! - second!, 3)
 })
 
 test('actions come out in order; a refusal keeps only logs', async () => {
   const outcome = await ok({
-    code: object('onGet ()', `comet.log('a', 1, { toString: () => 'x' }); comet.deleteSelf(); comet.log()`),
+    code: object(
+      'onGet ()',
+      `comet.log('a', 1, { toString: () => 'x' }); comet.deleteSelf(); comet.log()`
+    ),
     event: event('get')
   })
   assert.deepEqual(outcome.actions, [
@@ -241,7 +270,8 @@ test('actions come out in order; a refusal keeps only logs', async () => {
 })
 
 test('Math.random follows the seed', async () => {
-  const draw = (seed: string) => reply(sandbox, 'return Math.random()', { event: event('get', { seed }) })
+  const draw = (seed: string) =>
+    reply(sandbox, 'return Math.random()', { event: event('get', { seed }) })
   assert.equal(await draw('a'), await draw('a'))
   assert.notEqual(await draw('a'), await draw('b'))
 })
@@ -252,7 +282,9 @@ test('handlers may be async', async () => {
     7
   )
   const thrown = await get(sandbox, 'return Promise.reject(new Error("no"))')
-  assert.ok(!thrown.ok && thrown.error.code === 'HANDLER_THREW' && /Error: no/.test(thrown.error.message))
+  assert.ok(
+    !thrown.ok && thrown.error.code === 'HANDLER_THREW' && /Error: no/.test(thrown.error.message)
+  )
   const pending = await get(sandbox, 'return new Promise(() => {})')
   assert.ok(!pending.ok && pending.error.code === 'PROMISE_PENDING')
 })
@@ -268,8 +300,14 @@ test('errors name the handler and the position', async () => {
     event: event('get')
   })
   assert.equal(exceeded.code, 'INSTRUCTIONS_EXCEEDED')
-  assert.deepEqual([exceeded.limit, exceeded.used, exceeded.allowed], ['instructions', 100_000, 100_000])
-  assert.match(exceeded.message, /^onGet used 100,000 of 100,000 instructions, near object\.aso\.js:7:\d+$/)
+  assert.deepEqual(
+    [exceeded.limit, exceeded.used, exceeded.allowed],
+    ['instructions', 100_000, 100_000]
+  )
+  assert.match(
+    exceeded.message,
+    /^onGet used 100,000 of 100,000 instructions, near object\.aso\.js:7:\d+$/
+  )
 })
 
 test('errors and stacks show the name that the caller has for the code', async () => {
@@ -282,12 +320,19 @@ test('errors and stacks show the name that the caller has for the code', async (
   assert.deepEqual([named.line, named.column], [plain.line, plain.column])
   const exceeded = await failure({ code, name: 'tracker.aso.js', event: event('timer') })
   assert.match(exceeded.message, /near tracker\.aso\.js:5:\d+$/)
-  const invalid = await failure({ code: 'export default {', name: 'tracker.aso.js', event: event('load') })
+  const invalid = await failure({
+    code: 'export default {',
+    name: 'tracker.aso.js',
+    event: event('load')
+  })
   assert.match(invalid.stack!, /tracker\.aso\.js:1/)
 })
 
 test('invalid code is reported with its position', async () => {
-  const at = await failure({ code: 'export default {\n  onGet () { for ;; }\n}', event: event('load') })
+  const at = await failure({
+    code: 'export default {\n  onGet () { for ;; }\n}',
+    event: event('load')
+  })
   assert.deepEqual([at.code, at.line, at.column], ['CODE_INVALID', 2, 18])
   for (const [code, message] of [
     ['export const a = 1', /no default export/],
@@ -333,5 +378,8 @@ test('there is no way out of the heap', async () => {
     await reply(sandbox, `return [${missing.map((name) => `typeof ${name}`).join()}]`),
     missing.map(() => 'undefined')
   )
-  assert.equal(await reply(sandbox, 'return import("fs").then(() => "loaded", () => "refused")'), 'refused')
+  assert.equal(
+    await reply(sandbox, 'return import("fs").then(() => "loaded", () => "refused")'),
+    'refused'
+  )
 })

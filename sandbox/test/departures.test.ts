@@ -103,7 +103,14 @@ test('the clock shows the time of the event, and stands still', async () => {
   const clocks = `const first = Date.now(); for (let i = 0; i < 5000; i++); 
     return [first, Date.now(), new Date().getTime(), Date(), new Date().toISOString(), comet.getSystemTime()]`
   const text = 'Fri Jan 02 2026 03:04:05 GMT+0000'
-  assert.deepEqual(await promised(clocks), [TIME, TIME, TIME, text, '2026-01-02T03:04:05.000Z', TIME])
+  assert.deepEqual(await promised(clocks), [
+    TIME,
+    TIME,
+    TIME,
+    text,
+    '2026-01-02T03:04:05.000Z',
+    TIME
+  ])
   const late = Date.UTC(2100, 5, 1)
   assert.equal(((await promised(clocks, { time: late })) as number[])[1], late)
 })

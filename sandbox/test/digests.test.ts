@@ -15,7 +15,11 @@ const KEY = pair.publicKey.export({ format: 'jwk' }).x as string
 const signed = (data: string | Uint8Array) => sign(null, Buffer.from(data), pair.privateKey)
 
 const ask = (body: string, payload?: Value) =>
-  reply(sandbox, body, payload === undefined ? {} : { event: event('get', { caller: { id: 'a', payload } }) })
+  reply(
+    sandbox,
+    body,
+    payload === undefined ? {} : { event: event('get', { caller: { id: 'a', payload } }) }
+  )
 const verify = (key: Value, data: Value, signature: Value) =>
   ask('return comet.verify(...caller.payload)', [key, data, signature])
 
@@ -110,7 +114,11 @@ test('what is neither text nor bytes is a TypeError that can be caught', async (
     '"\\ud800"'
   ]
   for (const thing of odd) {
-    assert.deepEqual(await ask(`try { comet.hash(${thing}) } ${code}`), ['ARGUMENT_INVALID', true], thing)
+    assert.deepEqual(
+      await ask(`try { comet.hash(${thing}) } ${code}`),
+      ['ARGUMENT_INVALID', true],
+      thing
+    )
     assert.deepEqual(
       await ask(`try { comet.verify('', ${thing}, '') } ${code}`),
       ['ARGUMENT_INVALID', true],
@@ -118,7 +126,9 @@ test('what is neither text nor bytes is a TypeError that can be caught', async (
     )
   }
   assert.deepEqual(
-    await ask(`const gone = new Uint8Array(4); gone.buffer.transfer(); try { comet.hash(gone) } ${code}`),
+    await ask(
+      `const gone = new Uint8Array(4); gone.buffer.transfer(); try { comet.hash(gone) } ${code}`
+    ),
     ['ARGUMENT_INVALID', true]
   )
 })
@@ -149,12 +159,17 @@ test('they are paid for in steps, the same each time, whatever comes of them', a
   assert.equal(await steps(checked), await steps(failed))
   assert.equal(await steps(checked), await steps(checked))
   const signer = zeroNonceSigner()
-  assert.ok((await steps(`return comet.verify('${signer.key}', 'a', '${signer.sign('a')}')`)) >= 550_000)
+  assert.ok(
+    (await steps(`return comet.verify('${signer.key}', 'a', '${signer.sign('a')}')`)) >= 550_000
+  )
   assert.ok((await steps(`return comet.verify('${KEY}', 'a', '${'A'.repeat(86)}')`)) < 60_000)
 })
 
 test('a handler that continues forever with them is ended by its steps', async () => {
-  for (const call of ["comet.hash('a')", `comet.verify('${KEY}', 'a', '${signed('a').toString('hex')}')`]) {
+  for (const call of [
+    "comet.hash('a')",
+    `comet.verify('${KEY}', 'a', '${signed('a').toString('hex')}')`
+  ]) {
     const outcome = await get(sandbox, `for (;;) try { ${call} } catch {}`)
     assert.ok(!outcome.ok)
     assert.equal(outcome.error.code, 'STEPS_EXCEEDED')
@@ -170,7 +185,10 @@ test('their copies are not held against the memory of the object', async () => {
 test('error codes show the other reasons for refusing a call', async () => {
   const flood = 'for (;;) try { comet.deleteSelf() } catch (error) { return error.code }'
   assert.equal(await ask(flood), 'ACTIONS_EXCEEDED')
-  const code = object('onMerge ()', 'try { comet.getNodeID() } catch ({ code }) { return { code } }')
+  const code = object(
+    'onMerge ()',
+    'try { comet.getNodeID() } catch ({ code }) { return { code } }'
+  )
   const outcome = await sandbox.invoke({ code, event: event('merge', { siblings: [] }), state: {} })
   assert.ok(outcome.ok && outcome.chain === undefined)
   assert.deepEqual(outcome.state, { code: 'IMPURE' })

@@ -5,7 +5,10 @@ import { RULES, withRules } from '@halley/model'
 import { createSandbox } from '../src/index.ts'
 import { event, reply } from './support.ts'
 
-const sandbox = await createSandbox({ workers: 0, limits: { steps: 20_000_000, memoryBytes: 1_000_000 } })
+const sandbox = await createSandbox({
+  workers: 0,
+  limits: { steps: 20_000_000, memoryBytes: 1_000_000 }
+})
 after(() => sandbox.close())
 
 const HELPERS = `
@@ -86,7 +89,10 @@ async function inSandbox(bodies: readonly string[], rules: number): Promise<unkn
     export default { onGet: ({ payload }) => outcome(all[payload]) }`,
     rules
   )
-  const asked = (payload: number) => ({ code, event: event('get', { caller: { id: 'a', payload } }) })
+  const asked = (payload: number) => ({
+    code,
+    event: event('get', { caller: { id: 'a', payload } })
+  })
   return Promise.all(bodies.map((_, index) => reply(sandbox, '', asked(index))))
 }
 
@@ -95,8 +101,11 @@ for (const [name, bodies] of Object.entries({
   'DOMException has the properties': PROPERTIES
 }))
   it(`${name} that Node.js gives`, async () => {
-    const expected = await new AsyncFunction(`${program(bodies)}; return Promise.all(all.map(outcome))`)()
-    const named = (outcomes: unknown[]) => outcomes.map((outcome, index) => `${bodies[index]}: ${outcome}`)
+    const expected = await new AsyncFunction(
+      `${program(bodies)}; return Promise.all(all.map(outcome))`
+    )()
+    const named = (outcomes: unknown[]) =>
+      outcomes.map((outcome, index) => `${bodies[index]}: ${outcome}`)
     assert.deepEqual(named(await inSandbox(bodies, RULES.standards)), named(expected))
   })
 
@@ -118,6 +127,7 @@ it('a bundle of the first rules keeps its errors', async () => {
 })
 
 it('code without a bundle gets a DOMException, but no global of that name', async () => {
-  const body = "try { atob('*') } catch (e) { return [e.constructor.name, e.code, typeof DOMException] }"
+  const body =
+    "try { atob('*') } catch (e) { return [e.constructor.name, e.code, typeof DOMException] }"
   assert.deepEqual(await reply(sandbox, body), ['DOMException', 5, 'undefined'])
 })

@@ -99,7 +99,11 @@ test('there are many programs, and no two answer the same', () => {
   const answers = new Map<unknown, string>()
   for (const [name, outcome] of outcomes) {
     const answer = JSON.stringify(answerOf(outcome))
-    assert.equal(answers.get(answer), undefined, `${name} answers like ${answers.get(answer)}: ${answer}`)
+    assert.equal(
+      answers.get(answer),
+      undefined,
+      `${name} answers like ${answers.get(answer)}: ${answer}`
+    )
     answers.set(answer, name)
   }
   assert.ok(answers.size >= 300, `only ${answers.size}`)

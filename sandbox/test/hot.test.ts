@@ -24,9 +24,12 @@ const DEEDS: Readonly<Record<string, string>> = {
   nothing: '',
   'reads all': 'JSON.stringify(this); Object.keys(t)',
   'writes what was there': 'for (const k of Object.keys(t)) t[k] = t[k]',
-  'takes away and puts back': 'for (const k of Object.keys(t)) { const v = t[k]; delete t[k]; t[k] = v }',
-  'takes the last away and puts it back': 'const k = Object.keys(t).at(-1), v = t[k]; delete t[k]; t[k] = v',
-  'puts back under another name': 'const k = Object.keys(t).at(-1), v = t[k]; delete t[k]; t[k + "2"] = v',
+  'takes away and puts back':
+    'for (const k of Object.keys(t)) { const v = t[k]; delete t[k]; t[k] = v }',
+  'takes the last away and puts it back':
+    'const k = Object.keys(t).at(-1), v = t[k]; delete t[k]; t[k] = v',
+  'puts back under another name':
+    'const k = Object.keys(t).at(-1), v = t[k]; delete t[k]; t[k + "2"] = v',
   rebuilds:
     'const c = JSON.parse(JSON.stringify({ ...t }, (k, v) => typeof v === "bigint" ? 5 : v)); for (const k of Object.keys(t)) t[k] = c[k]',
   'clones parts':
@@ -45,7 +48,8 @@ const DEEDS: Readonly<Record<string, string>> = {
   'writes bytes': 'for (const k of Object.keys(t)) if (t[k] instanceof Uint8Array) t[k].fill(7)',
   'writes bytes and back':
     'for (const k of Object.keys(t)) if (t[k] instanceof Uint8Array && t[k].length) { const b = t[k][0]; t[k][0] = b + 1; t[k][0] = b }',
-  'detaches bytes': 'for (const k of Object.keys(t)) if (t[k] instanceof Uint8Array) t[k].buffer.transfer()',
+  'detaches bytes':
+    'for (const k of Object.keys(t)) if (t[k] instanceof Uint8Array) t[k].buffer.transfer()',
   'moves bytes':
     'for (const k of Object.keys(t)) if (t[k] instanceof Uint8Array) t[k] = new Uint8Array(t[k].buffer.transfer())',
   freezes: 'Object.freeze(t)',
@@ -58,11 +62,14 @@ const DEEDS: Readonly<Record<string, string>> = {
   'changes the prototype': 'Object.setPrototypeOf(t, { x: 1 })',
   'adds a symbol': 't[Symbol("s")] = 1',
   'reverses arrays': 'for (const k of Object.keys(t)) if (Array.isArray(t[k])) t[k].reverse()',
-  'reverses twice': 'for (const k of Object.keys(t)) if (Array.isArray(t[k])) t[k].reverse().reverse()',
-  'pushes and pops': 'for (const k of Object.keys(t)) if (Array.isArray(t[k])) { t[k].push(1); t[k].pop() }',
+  'reverses twice':
+    'for (const k of Object.keys(t)) if (Array.isArray(t[k])) t[k].reverse().reverse()',
+  'pushes and pops':
+    'for (const k of Object.keys(t)) if (Array.isArray(t[k])) { t[k].push(1); t[k].pop() }',
   'empties and fills arrays':
     'for (const k of Object.keys(t)) if (Array.isArray(t[k])) { const c = [...t[k]]; t[k].length = 0; t[k].push(...c) }',
-  'makes arrays longer': 'for (const k of Object.keys(t)) if (Array.isArray(t[k])) t[k].length += 2',
+  'makes arrays longer':
+    'for (const k of Object.keys(t)) if (Array.isArray(t[k])) t[k].length += 2',
   'holes in arrays': 'for (const k of Object.keys(t)) if (Array.isArray(t[k])) delete t[k][0]',
   'properties on arrays': 'for (const k of Object.keys(t)) if (Array.isArray(t[k])) t[k].x = 1',
   'makes garbage': 'for (let i = 0; i < 500; i++) { const a = { i, t }; a.a = a }',
@@ -129,7 +136,9 @@ const { state: anyState } = fc.letrec<{ value: Value; state: Value }>((tie) => (
       'ĸ'
     ),
     fc.integer(),
-    fc.double({ noNaN: true, noDefaultInfinity: true }).map((number) => (number === 0 ? 0 : number)),
+    fc
+      .double({ noNaN: true, noDefaultInfinity: true })
+      .map((number) => (number === 0 ? 0 : number)),
     fc.bigInt(),
     fc.string({ unit: 'grapheme', maxLength: 30 }),
     fc.uint8Array({ maxLength: 20 }).map((bytes) => new Uint8Array(bytes)),
@@ -178,13 +187,16 @@ test('every deed on one state, hot and cold', () => {
     for (const deed of names) {
       const one = request(CODE, { state, first: { path, deed } })
       const first = comparableReply(cold.run(one))
-      for (let round = 0; round < 3; round++) assert.equal(comparableReply(hot.run(one)), first, deed)
+      for (let round = 0; round < 3; round++)
+        assert.equal(comparableReply(hot.run(one)), first, deed)
     }
   }
 })
 
 test('limits hold in the same way for a state in the heap', () => {
-  const state = { list: Array.from({ length: 100 }, (_, index) => ({ index, text: `text ${index}` })) }
+  const state = {
+    list: Array.from({ length: 100 }, (_, index) => ({ index, text: `text ${index}` }))
+  }
   const code = object('onGet ()', 'this.list[3].index = 5; return this.list.length')
   const run = (machine: Machine, limits: Happening['limits'] = {}) =>
     machine.run(request(code, { state, limits }))
@@ -257,7 +269,8 @@ test('objects that are invoked once leave nothing behind', () => {
 
 test('a small state is kept if it comes again at once, as that of code without state does under any key', () => {
   const machine = new Machine(module, 1e8)
-  const run = (value: string, key = 'key') => machine.run(request(GREETING, { state: { value }, key }))
+  const run = (value: string, key = 'key') =>
+    machine.run(request(GREETING, { state: { value }, key }))
   for (let index = 0; index < 20; index++) run(`by turns ${index % 2}`)
   assert.equal(machine.kept.states, 0)
   const expected = comparableReply(run('a'))
@@ -285,9 +298,13 @@ test('a stored state gets an image later if writes have spoilt the earlier ones'
 
 test('a state that many instances pass through keeps its image, and each of them starts from that state', () => {
   const machine = new Machine(module, 1e8, 1e8, 0)
-  const write = { ...request(object('onGet ()', 'return ++this.n'), { state: { n: 0 } }), isStored: true }
+  const write = {
+    ...request(object('onGet ()', 'return ++this.n'), { state: { n: 0 } }),
+    isStored: true
+  }
   const expected = comparableReply(machine.run(write))
-  for (let instance = 0; instance < 5; instance++) assert.equal(comparableReply(machine.run(write)), expected)
+  for (let instance = 0; instance < 5; instance++)
+    assert.equal(comparableReply(machine.run(write)), expected)
   assert.ok(machine.kept.states > 0)
 })
 

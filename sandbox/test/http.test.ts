@@ -85,7 +85,10 @@ for (const [index, body] of BODIES.entries())
     const expected = await new AsyncFunction(program(body))()
     for (const code of UNDER_ALL_RULES)
       assert.equal(
-        await reply(sandbox, '', { code, event: event('get', { caller: { id: 'a', payload: index } }) }),
+        await reply(sandbox, '', {
+          code,
+          event: event('get', { caller: { id: 'a', payload: index } })
+        }),
         expected
       )
   })

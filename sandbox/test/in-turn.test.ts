@@ -37,12 +37,17 @@ async function firstJob(isShort: boolean): Promise<{ replies: string[]; isHoldin
   const events = [0, 1, 2].map((time) => ({ event: event('get', { time }) }))
   const batch = { code: CODE, state: encodeValue({}), events, take: () => true }
   await new BatchRun(batch, parts, 'hash', new LimitSets(undefined).of(undefined, true)).run()
-  const replies = [reply!, ...(reply!.following ?? [])].map((one) => (one.ok ? one.decision : one.error.code))
+  const replies = [reply!, ...(reply!.following ?? [])].map((one) =>
+    one.ok ? one.decision : one.error.code
+  )
   return { replies, isHolding: machine.holds(1) }
 }
 
 test('a short run ends its job at the event that outgrows it, so no later handler stays suspended', async () => {
-  assert.deepEqual(await firstJob(true), { replies: ['keep', 'INSTRUCTIONS_EXCEEDED'], isHolding: false })
+  assert.deepEqual(await firstJob(true), {
+    replies: ['keep', 'INSTRUCTIONS_EXCEEDED'],
+    isHolding: false
+  })
 })
 
 test('with its own limits, an event that exceeds them does not end the job', async () => {

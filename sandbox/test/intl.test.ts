@@ -14,7 +14,11 @@ const REQUEST = '\n// halley globals: intl\n'
 const limits = { instructions: 10_000_000, steps: 20_000_000, memoryBytes: 8_000_000 }
 
 function get(body: string, top = '') {
-  return sandbox.invoke({ code: object('onGet ()', body, top) + REQUEST, event: event('get'), limits })
+  return sandbox.invoke({
+    code: object('onGet ()', body, top) + REQUEST,
+    event: event('get'),
+    limits
+  })
 }
 
 async function result(body: string, top = ''): Promise<unknown> {
@@ -69,7 +73,15 @@ it('the defaults are en-US, UTC and the time of the event', async () => {
   const body = `const { locale, timeZone } = Intl.DateTimeFormat('xx').resolvedOptions()
     return [locale, timeZone, new Date(0).toLocaleString(), (1234.5).toLocaleString('default'), 'a'.localeCompare('B'),
       new Intl.DateTimeFormat().format() === new Date().toLocaleDateString(), new Intl.Locale('de').getWeekInfo().firstDay]`
-  assert.deepEqual(await result(body), ['en-US', 'UTC', '1/1/1970, 12:00:00 AM', '1,234.5', -1, true, 1])
+  assert.deepEqual(await result(body), [
+    'en-US',
+    'UTC',
+    '1/1/1970, 12:00:00 AM',
+    '1,234.5',
+    -1,
+    true,
+    1
+  ])
 })
 
 it('a made-up locale has the lists of the nearest known one', async () => {
@@ -91,7 +103,8 @@ it('a huge locale, option or list of locales is an error that says so', async ()
 
 it('an event pays once for each formatter, whatever ran before', async () => {
   const steps = async (zones: string) =>
-    (await get(`for (const timeZone of ${zones}) new Date(0).toLocaleString('en', { timeZone })`)).usage.steps
+    (await get(`for (const timeZone of ${zones}) new Date(0).toLocaleString('en', { timeZone })`))
+      .usage.steps
   const once = await steps("['Africa/Lagos']")
   assert.equal(await steps("['Africa/Lagos']"), once)
   assert.ok((await steps("['Africa/Lagos', 'Africa/Lagos']")) < 1.3 * once)
@@ -122,7 +135,10 @@ it('a merge has no Intl, and compares by code points', async () => {
     assert.match(String(await merge(body, top)), /Intl is not available in onMerge/, body)
   assert.match(String(await merge("'a'.localeCompare('B', 'de')")), /cannot follow a locale/)
   const early = 'const label = (1234).toLocaleString()'
-  assert.match(String(await merge('label', early)), /cannot format or compare with Intl while it loads/)
+  assert.match(
+    String(await merge('label', early)),
+    /cannot format or compare with Intl while it loads/
+  )
   assert.equal(await result('return label', early), '1,234')
 })
 

@@ -7,7 +7,13 @@ import { DEFAULT_LIMITS } from '../src/limits.ts'
 import { arm, disarm, HANDLER_NAMES } from '../src/machine/exhaustion.ts'
 import { type HeapImage, Images } from '../src/machine/image.ts'
 import { type Instance, instantiate } from '../src/machine/instance.ts'
-import { call, deserialise, type Interpreter, serialise, setUp } from '../src/machine/interpreter.ts'
+import {
+  call,
+  deserialise,
+  type Interpreter,
+  serialise,
+  setUp
+} from '../src/machine/interpreter.ts'
 import { InvocationFailure } from '../src/machine/outcome.ts'
 import { loadProgram, type Program } from '../src/machine/program.ts'
 import { settle } from '../src/machine/running.ts'
@@ -55,7 +61,10 @@ function attack(code: string): void {
     if (settled.state === 'returned') serialise(interpreter, settled.value)
     images.ended()
   } catch (stopped) {
-    assert.ok(stopped instanceof WebAssembly.RuntimeError || stopped instanceof RangeError, String(stopped))
+    assert.ok(
+      stopped instanceof WebAssembly.RuntimeError || stopped instanceof RangeError,
+      String(stopped)
+    )
   }
 }
 
@@ -75,7 +84,11 @@ test('every byte of linear memory is restored after every attack, and the consta
   for (const { name, attack: tried } of nonEmpty(await readAttacks())) {
     for (const code of Object.values(tried.cases).map((source) => stepsOf(source)[0]!.code)) {
       attack(code)
-      assert.equal(Buffer.compare(instance.memory.subarray(0, 86_016), pristine.subarray(0, 86_016)), 0, name)
+      assert.equal(
+        Buffer.compare(instance.memory.subarray(0, 86_016), pristine.subarray(0, 86_016)),
+        0,
+        name
+      )
       images.restore(program.image)
       assert.equal(Buffer.compare(instance.memory, pristine), 0, name)
       assert.equal(instance.stackPointer.value, images.resting, name)
@@ -96,7 +109,12 @@ test('images upon images come back byte for byte, in any order', () => {
     return image
   }
   for (const size of [10, 40_000, 200]) {
-    const { image } = loadProgram(interpreter, images, `${GREETING}// ${'x'.repeat(size)}`, DEFAULT_LIMITS)
+    const { image } = loadProgram(
+      interpreter,
+      images,
+      `${GREETING}// ${'x'.repeat(size)}`,
+      DEFAULT_LIMITS
+    )
     images.restore(image)
     take(image)
     for (const length of [3, 100_000]) {

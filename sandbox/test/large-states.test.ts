@@ -14,7 +14,11 @@ const { stateBytes, memoryBytes } = DEFAULT_LIMITS
 /** A state of exactly the limit. */
 function full(item: (at: number) => Value): { items: Value[]; rest: string } {
   const items: Value[] = []
-  for (let size = 30; size + encodedSize(item(items.length)) < stateBytes; size += encodedSize(items.at(-1)!))
+  for (
+    let size = 30;
+    size + encodedSize(item(items.length)) < stateBytes;
+    size += encodedSize(items.at(-1)!)
+  )
     items.push(item(items.length))
   let rest = ''
   for (
@@ -55,12 +59,22 @@ for (const [name, item] of Object.entries(SHAPES)) {
     const { length } = state.items
     const lengthOf = (value: Value | undefined) => (value as typeof state).items.length
     assert.equal(lengthOf((await finish({ state, event: event('get') })).reply), length)
-    const shrunk = await finish({ state, local: state, event: event('update', { incoming: state }) })
+    const shrunk = await finish({
+      state,
+      local: state,
+      event: event('update', { incoming: state })
+    })
     assert.equal(lengthOf(shrunk.state), length - 1)
     assert.equal(lengthOf((await finish({ state, local: state, event: event('timer') })).state), 0)
     const siblings = Array(4).fill({ state })
-    assert.equal(lengthOf((await finish({ state: {}, event: event('merge', { siblings }) })).state), length)
-    assert.equal(lengthOf((await finish({ event: event('upgrade', { incoming: state }) })).state), 5)
+    assert.equal(
+      lengthOf((await finish({ state: {}, event: event('merge', { siblings }) })).state),
+      length
+    )
+    assert.equal(
+      lengthOf((await finish({ event: event('upgrade', { incoming: state }) })).state),
+      5
+    )
 
     const grown = await sandbox.invoke({
       code: CODE,
@@ -120,8 +134,14 @@ test('a state above a lowered limit can be read and shrunk, but not grown', asyn
 
 test('initial data that expand far beyond the limit are refused without being written out', async () => {
   const code = 'export default { items: Array(300).fill(Array(300).fill({})) }'
-  const outcome = await sandbox.invoke({ code, event: event('load'), limits: { stateBytes: 1_000 } })
-  assert.ok(!outcome.ok && outcome.error.code === 'STATE_TOO_LARGE' && (outcome.error.used ?? 0) < 1_010)
+  const outcome = await sandbox.invoke({
+    code,
+    event: event('load'),
+    limits: { stateBytes: 1_000 }
+  })
+  assert.ok(
+    !outcome.ok && outcome.error.code === 'STATE_TOO_LARGE' && (outcome.error.used ?? 0) < 1_010
+  )
 })
 
 test('names that collide are refused before the state can no longer be loaded', async () => {
@@ -131,13 +151,24 @@ test('names that collide are refused before the state can no longer be loaded', 
   } }`
   let state: Value = {}
   for (let from = 0; ; from += 100) {
-    const outcome = await sandbox.invoke({ code, state, event: event('update', { incoming: { from } }) })
+    const outcome = await sandbox.invoke({
+      code,
+      state,
+      event: event('update', { incoming: { from } })
+    })
     if (!outcome.ok) {
-      assert.match(`${outcome.error.code}: ${outcome.error.message}`, /^STATE_TOO_LARGE: .* collide/)
+      assert.match(
+        `${outcome.error.code}: ${outcome.error.message}`,
+        /^STATE_TOO_LARGE: .* collide/
+      )
       break
     }
     state = outcome.state!
   }
-  const shrunk = await sandbox.invoke({ code, state, event: event('update', { incoming: { drop: true } }) })
+  const shrunk = await sandbox.invoke({
+    code,
+    state,
+    event: event('update', { incoming: { drop: true } })
+  })
   assert.ok(shrunk.ok && shrunk.stateChanged, comparable(shrunk))
 })

@@ -47,7 +47,10 @@ test('memory holds for one large buffer, one large text, and a great many small 
     assert.ok(small.ok && small.usage.memory <= DEFAULT_LIMITS.memoryBytes, body)
     const large = await run(400_000)
     assert.ok(!large.ok && large.error.code === 'MEMORY_EXCEEDED', body)
-    assert.ok(large.usage.memory <= DEFAULT_LIMITS.memoryBytes, `${body} held ${large.usage.memory}`)
+    assert.ok(
+      large.usage.memory <= DEFAULT_LIMITS.memoryBytes,
+      `${body} held ${large.usage.memory}`
+    )
   }
 })
 
@@ -58,7 +61,9 @@ test('memory exceeded cannot be caught', async () => {
 
 test('garbage is not held: cycles are collected before the limit is reached', async () => {
   const body = 'for (let i = 0; i < 5000; i++) { const a = { i }; a.a = a }'
-  const outcome = await get(sandbox, body, { limits: { instructions: 1_000_000, steps: 100_000_000 } })
+  const outcome = await get(sandbox, body, {
+    limits: { instructions: 1_000_000, steps: 100_000_000 }
+  })
   assert.ok(outcome.ok, outcome.ok ? '' : outcome.error.message)
 })
 
@@ -110,7 +115,10 @@ test('loading has budgets of its own, whoever loaded first', async () => {
     assert.ok(!below.ok, limit)
     assert.equal(below.error.code, expected)
   }
-  const endless = await sandbox.invoke({ code: 'for (;;); export default {}', event: event('load') })
+  const endless = await sandbox.invoke({
+    code: 'for (;;); export default {}',
+    event: event('load')
+  })
   assert.ok(!endless.ok && endless.error.code === 'INSTRUCTIONS_EXCEEDED')
   const large = await sandbox.invoke({
     code: `${'/*x*/'.repeat(20_000)} export default {}`,
@@ -169,7 +177,11 @@ test('a module that is loaded again with crdt must fit the limits both times, al
 
 test('a failed load reports the same usage, whatever was loaded before', async () => {
   const code = `const table = ${JSON.stringify(Array.from({ length: 500 }, (_, at) => at))}; export default { onGet () { return table.length } }`
-  for (const limits of [{ loadSteps: 30_000 }, { loadMemoryBytes: 10_000 }, { loadInstructions: 3 }]) {
+  for (const limits of [
+    { loadSteps: 30_000 },
+    { loadMemoryBytes: 10_000 },
+    { loadInstructions: 3 }
+  ]) {
     const ask = (on: Sandbox) => on.invoke({ code, event: event('get'), limits })
     const [first, later] = await Promise.all([
       withSandbox(ask),

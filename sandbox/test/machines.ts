@@ -25,7 +25,9 @@ export function request(
     [state, 'node', '10.0.0.1'],
     [local, first, undefined, type === 'merge', 1, false, key],
     []
-  ].map((values) => encodeParts(values.map((value) => ({ name: 'it', value, maxBytes: 1_000_000 }))))
+  ].map((values) =>
+    encodeParts(values.map((value) => ({ name: 'it', value, maxBytes: 1_000_000 })))
+  )
   const frame = joinMessages(object!, joinMessages(event!, coordinates!))
   return {
     code,

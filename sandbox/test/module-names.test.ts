@@ -8,8 +8,15 @@ const sandbox = await createSandbox({ workers: 0 })
 after(() => sandbox.close())
 
 /** The state after 'tea' was put, or why that failed. */
-async function updated(source: string, state: Value = { items: ['milk'] }): Promise<Value | undefined> {
-  const outcome = await sandbox.invoke({ code: source, state, event: event('update', { incoming: 'tea' }) })
+async function updated(
+  source: string,
+  state: Value = { items: ['milk'] }
+): Promise<Value | undefined> {
+  const outcome = await sandbox.invoke({
+    code: source,
+    state,
+    event: event('update', { incoming: 'tea' })
+  })
   return outcome.ok ? outcome.state : `${outcome.error.code}: ${outcome.error.message}`
 }
 
@@ -34,7 +41,10 @@ test('by its name, the object has the stored state and nothing else', async () =
     'const cart = { items: [], gone: 1, onGet: () => [cart.items, Object.keys(cart)] }; export default cart'
   for (const items of [['a'], ['a'], ['a'], ['b']]) {
     const outcome = await sandbox.invoke({ code: source, state: { items }, event: event('get') })
-    assert.deepEqual(outcome.ok && [outcome.reply, outcome.stateChanged], [[items, ['items']], false])
+    assert.deepEqual(outcome.ok && [outcome.reply, outcome.stateChanged], [
+      [items, ['items']],
+      false
+    ])
   }
 })
 
@@ -62,8 +72,8 @@ test('a locale or options that would be ignored throw', async () => {
     '"a".localeCompare("b", "en")'
   ])
     assert.equal(await code(sandbox, `return ${call}`), 'ok', call)
-  assert.deepEqual(await reply(sandbox, 'return ["b".localeCompare("a", "en"), "A".toLocaleLowerCase()]'), [
-    1,
-    'a'
-  ])
+  assert.deepEqual(
+    await reply(sandbox, 'return ["b".localeCompare("a", "en"), "A".toLocaleLowerCase()]'),
+    [1, 'a']
+  )
 })

@@ -17,11 +17,14 @@ const LOCATED = {
 test('coordinates are the node’s and the caller’s, fresh for each event, and not for a merge', async () => {
   const body = 'return [comet.coordinates(), caller.coordinates]'
   assert.deepEqual(await reply(sandbox, body, LOCATED), [HERE, THERE])
-  assert.deepEqual(await reply(sandbox, body, { ...LOCATED, node: { id: 'n', coordinates: THERE } }), [
-    THERE,
-    THERE
-  ])
-  assert.equal(await reply(sandbox, 'return typeof comet.coordinates()', { node: { id: 'n' } }), 'undefined')
+  assert.deepEqual(
+    await reply(sandbox, body, { ...LOCATED, node: { id: 'n', coordinates: THERE } }),
+    [THERE, THERE]
+  )
+  assert.equal(
+    await reply(sandbox, 'return typeof comet.coordinates()', { node: { id: 'n' } }),
+    'undefined'
+  )
   await reply(sandbox, 'comet.coordinates().vector[0] = 7', LOCATED)
   assert.deepEqual(HERE.vector, [1, -2.5, 0])
   const merge = await sandbox.invoke({
@@ -42,7 +45,10 @@ test('coordinates are available under whatever name and in whatever way the hand
   ])
     assert.deepEqual(await reply(sandbox, `return ${read}`, LOCATED), THERE, read)
   assert.deepEqual(await reply(sandbox, 'return comet["coordi" + "nates"]()', LOCATED), HERE)
-  assert.equal(await reply(sandbox, 'caller.coordinates = 1; return caller.coordinates', LOCATED), 1)
+  assert.equal(
+    await reply(sandbox, 'caller.coordinates = 1; return caller.coordinates', LOCATED),
+    1
+  )
   const updated = await sandbox.invoke({
     code: object('onUpdate (incoming, { coordinates })', 'this.at = coordinates'),
     event: event('update', { incoming: 1, caller: LOCATED.event.caller! })
@@ -60,7 +66,10 @@ test('coordinates are available after a wait, too', async () => {
 })
 
 test('coordinates that the handler does not read change nothing, whatever its comments say', async () => {
-  for (const body of ['return caller // coordinates\n', 'return [{ ...caller }, Object.keys(caller)]'])
+  for (const body of [
+    'return caller // coordinates\n',
+    'return [{ ...caller }, Object.keys(caller)]'
+  ])
     assert.equal(
       comparable(await get(sandbox, body, LOCATED)),
       comparable(await get(sandbox, body, { event: event('get'), node: { id: 'n' } }))

@@ -41,7 +41,9 @@ test('a state is measured exactly, with each occurrence of its shared parts', as
     '((bytes) => [bytes, bytes.subarray(1), ...Array(2).fill({ bytes })])(new Uint8Array(30))'
   ]
   for (const cell of cells) {
-    const { default: value } = await import(`data:text/javascript,export default ${encodeURIComponent(cell)}`)
+    const { default: value } = await import(
+      `data:text/javascript,export default ${encodeURIComponent(cell)}`
+    )
     const { code, used } = await errorOf(`this.v = ${grid(cell)}`)
     assert.deepEqual([code, used], ['STATE_TOO_LARGE', 3 + gridSize(encodedSize(value))], cell)
   }
@@ -62,6 +64,11 @@ test('so are a reply, `local` and the data of actions', async () => {
 })
 
 test('a size beyond all integers is reported as a lower bound', async () => {
-  const { message } = await errorOf('for (let i = 0; i < 60; i++) this.v = [this.v ?? 0, this.v ?? 0]')
-  assert.match(message, /^the state takes more than 9007199254740991 bytes; at most 1048576 are allowed/)
+  const { message } = await errorOf(
+    'for (let i = 0; i < 60; i++) this.v = [this.v ?? 0, this.v ?? 0]'
+  )
+  assert.match(
+    message,
+    /^the state takes more than 9007199254740991 bytes; at most 1048576 are allowed/
+  )
 })

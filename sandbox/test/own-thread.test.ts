@@ -18,7 +18,11 @@ describe('own thread: stack', () => {
 
   it('also when it waits for its host', async () => {
     const body = `const type = eval(${JSON.stringify(DEEP)}); return [type, await comet.get('other')]`
-    const begun = await own.invoke({ code: object('async onGet ()', body), event: event('get'), ...LARGE })
+    const begun = await own.invoke({
+      code: object('async onGet ()', body),
+      event: event('get'),
+      ...LARGE
+    })
     assert.ok(begun.ok && begun.chain !== undefined)
     const ended = await own.resume(begun.chain, [{ id: 1, ok: true, value: 'it' }])
     assert.deepEqual(ended.ok && ended.reply, ['string', 'it'])

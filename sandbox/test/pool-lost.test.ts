@@ -23,7 +23,8 @@ beforeEach(() => {
   threads.Worker = class extends Genuine {
     constructor(script: string | URL, options: WorkerOptions) {
       const other = instead.shift()
-      if (other === REFUSED) throw Object.assign(new Error('EAGAIN'), { code: 'ERR_WORKER_INIT_FAILED' })
+      if (other === REFUSED)
+        throw Object.assign(new Error('EAGAIN'), { code: 'ERR_WORKER_INIT_FAILED' })
       super(other ?? script, other === undefined ? options : { ...options, eval: true })
       started.push(this)
     }
@@ -36,7 +37,9 @@ afterEach(() => {
   syncBuiltinESMExports()
 })
 
-const ENDLESS = { limits: { instructions: 1_000_000_000, steps: 2_000_000_000, wallClockMs: 60_000 } }
+const ENDLESS = {
+  limits: { instructions: 1_000_000_000, steps: 2_000_000_000, wallClockMs: 60_000 }
+}
 
 /** One invocation that does not end, ten that wait behind it, and ten of another object. */
 function ask(sandbox: Sandbox) {
@@ -117,7 +120,11 @@ const READY = "require('node:worker_threads').parentPort.postMessage('ready')"
 /** A sandbox that reports its stalls. */
 async function supervised(t: TestContext, workers = 1) {
   const reports: boolean[] = []
-  const sandbox = await createSandbox({ workers, attempts: true, onStalled: (is) => reports.push(is) })
+  const sandbox = await createSandbox({
+    workers,
+    attempts: true,
+    onStalled: (is) => reports.push(is)
+  })
   t.after(() => sandbox.close())
   return { sandbox, reports }
 }

@@ -131,7 +131,10 @@ test('jobs keep their limits, however many sets there are, around the ring and b
   const { here, there } = ring(context)
   const sender = new JobSender(here)
   const receiver = new JobReceiver(there)
-  const sets: Limits[] = Array.from({ length: 150 }, (_, index) => ({ ...DEFAULT_LIMITS, steps: index + 1 }))
+  const sets: Limits[] = Array.from({ length: 150 }, (_, index) => ({
+    ...DEFAULT_LIMITS,
+    steps: index + 1
+  }))
   for (let round = 0; round < 3; round++) {
     for (const limits of sets) {
       const job = request('a', { limits, frame: Buffer.alloc(limits.steps * 200, round) })
@@ -160,8 +163,17 @@ test('replies arrive as they were sent, and names of handlers are sent once', (c
     handlers,
     usage
   })
-  const failure: MachineReply = { ok: false, error: { code: 'BUSY', message: 'no', used: 1 }, usage }
-  const replies = [success(Buffer.from('one')), failure, success(Buffer.alloc(50_000, 7)), success(undefined)]
+  const failure: MachineReply = {
+    ok: false,
+    error: { code: 'BUSY', message: 'no', used: 1 },
+    usage
+  }
+  const replies = [
+    success(Buffer.from('one')),
+    failure,
+    success(Buffer.alloc(50_000, 7)),
+    success(undefined)
+  ]
   replies.forEach((reply, index) => {
     sender.send(reply, index === 0)
   })
@@ -201,9 +213,12 @@ test('a reader that is woken for nothing sleeps on', async () => {
     })`,
     { eval: true, workerData: { memory, port: port2 }, transferList: [port2] }
   )
-  const woken = new Promise((resolve, reject) => worker.once('message', resolve).once('error', reject))
+  const woken = new Promise((resolve, reject) =>
+    worker.once('message', resolve).once('error', reject)
+  )
   // It was asleep when a wake finds it.
-  while (Atomics.notify(new Int32Array(memory), 0) === 0) await new Promise((next) => setImmediate(next))
+  while (Atomics.notify(new Int32Array(memory), 0) === 0)
+    await new Promise((next) => setImmediate(next))
   const writer = new RingWriter({ memory, port: port1 })
   writer.numbers[writer.at] = 7
   writer.publish()

@@ -7,26 +7,37 @@ import { createSandbox, type Limits } from '../src/index.ts'
 import { comparable, event, GREETING, get, withSandbox } from './support.ts'
 
 // Enough budget to outlast the backstop by far.
-const ENDLESS: Partial<Limits> = { instructions: 1_000_000_000, steps: 2_000_000_000, wallClockMs: 60 }
+const ENDLESS: Partial<Limits> = {
+  instructions: 1_000_000_000,
+  steps: 2_000_000_000,
+  wallClockMs: 60
+}
 
 test('a worker that does not answer is replaced, and only its own invocation fails', async () => {
   await withSandbox(async (sandbox) => {
     const before = await sandbox.invoke({ code: GREETING, event: event('get') })
     const endless = get(sandbox, 'for (;;);', { limits: ENDLESS })
-    const others = Array.from({ length: 20 }, () => sandbox.invoke({ code: GREETING, event: event('get') }))
+    const others = Array.from({ length: 20 }, () =>
+      sandbox.invoke({ code: GREETING, event: event('get') })
+    )
     const stopped = await endless
     assert.ok(!stopped.ok)
     assert.equal(stopped.error.code, 'WALL_CLOCK_EXCEEDED')
-    for (const outcome of await Promise.all(others)) assert.equal(comparable(outcome), comparable(before))
+    for (const outcome of await Promise.all(others))
+      assert.equal(comparable(outcome), comparable(before))
   })
 })
 
 test('too many invocations are BUSY, and one object does not crowd out another', async () => {
   await withSandbox(async (sandbox) => {
-    const flood = Array.from({ length: 3000 }, () => sandbox.invoke({ code: GREETING, event: event('get') }))
+    const flood = Array.from({ length: 3000 }, () =>
+      sandbox.invoke({ code: GREETING, event: event('get') })
+    )
     const other = await get(sandbox, 'return 1')
     assert.ok(other.ok)
-    const codes = (await Promise.all(flood)).map((outcome) => (outcome.ok ? 'ok' : outcome.error.code))
+    const codes = (await Promise.all(flood)).map((outcome) =>
+      outcome.ok ? 'ok' : outcome.error.code
+    )
     assert.ok(codes.includes('ok') && codes.includes('BUSY'))
     assert.equal(codes.filter((code) => code !== 'ok' && code !== 'BUSY').length, 0)
   })
@@ -68,7 +79,8 @@ test('closing answers what is left, and what comes later', async () => {
   )
   await new Promise((resolve) => setImmediate(resolve))
   await sandbox.close()
-  for (const outcome of await Promise.all(waiting)) assert.ok(!outcome.ok && outcome.error.code === 'CLOSED')
+  for (const outcome of await Promise.all(waiting))
+    assert.ok(!outcome.ok && outcome.error.code === 'CLOSED')
   const later = await get(sandbox, 'return 1')
   assert.ok(!later.ok && later.error.code === 'CLOSED')
   await sandbox.close()

@@ -51,7 +51,9 @@ const LOOKING: Readonly<Record<string, readonly [body: string, head?: string]>> 
   'Math.random()': ['return Math.random()'],
   'a random number that is not used': ['Math.random(); return 1'],
   'a random number kept from loading': ['return draw() < 2', 'const draw = Math.random'],
-  'many random numbers': ['let s = 0; for (let i = 0; i < 1000; i++) s += Math.random(); return s > 0'],
+  'many random numbers': [
+    'let s = 0; for (let i = 0; i < 1000; i++) s += Math.random(); return s > 0'
+  ],
   'a random number where a function is asked for': ['return ["a"].map(Math.random)[0] < 2']
 }
 
@@ -87,7 +89,10 @@ for (const [place, sandbox] of Object.entries(places)) {
     it('gives the same result at any other time and with any other seed', async () => {
       for (const [body, head] of Object.values(REPEATABLE)) {
         const asked = invocation(body, { state: { value: [1, 'x'] }, local: { gets: 7 } }, head)
-        const later = { ...asked, event: event('get', { time: TIME + 86_400_001, seed: 'another' }) }
+        const later = {
+          ...asked,
+          event: event('get', { time: TIME + 86_400_001, seed: 'another' })
+        }
         const [first, second] = await Promise.all([sandbox.invoke(asked), sandbox.invoke(later)])
         assert.equal(comparable(first), comparable(second))
       }

@@ -21,7 +21,9 @@ function stored(initial: Iterable<readonly [string, Value]> = []) {
     const within = (prefix = '') => [...map.keys()].filter((key) => key.startsWith(prefix)).sort()
     return {
       get: (key) =>
-        key === 'forbidden' ? { code: 'ROWS_EXCEEDED', message: 'too much' } : { value: map.get(key) },
+        key === 'forbidden'
+          ? { code: 'ROWS_EXCEEDED', message: 'too much' }
+          : { value: map.get(key) },
       list: ({ prefix }, limit) => ({
         value: within(prefix)
           .slice(0, limit)
@@ -57,7 +59,11 @@ test('a handler reads its own writes, with the same outcome and counts in every 
     attempting.attempt.bind(attempting)
   ]) {
     const kept = stored(cards(3))
-    const outcome = await run({ code: object('onGet ()', MIXED), event: event('get'), rows: kept.rows })
+    const outcome = await run({
+      code: object('onGet ()', MIXED),
+      event: event('get'),
+      rows: kept.rows
+    })
     assert.ok(outcome?.ok)
     const first = { title: 'card 0', tags: ['a', 'b'] }
     assert.deepEqual(outcome.reply, [
@@ -80,7 +86,11 @@ test('a handler reads its own writes, with the same outcome and counts in every 
 test('a run that begins again does not see the writes of the attempt', async () => {
   const kept = stored([['n', 0], ...cards(200)])
   const body = `comet.rows.put('n', comet.rows.get('n') + 1); comet.rows.list({ limit: 200 }); return comet.rows.get('n')`
-  const invocation: Invocation = { code: object('onGet ()', body), event: event('get'), rows: kept.rows }
+  const invocation: Invocation = {
+    code: object('onGet ()', body),
+    event: event('get'),
+    rows: kept.rows
+  }
   assert.equal(attempting.attempt(invocation), undefined)
   const outcome = await attempting.invoke(invocation)
   assert.deepEqual([outcome.ok && outcome.reply, kept.runs], [1, 2])
@@ -100,10 +110,16 @@ test('handlers that queue in one worker each read their own rows', async () => {
 test('what is read does not count as the memory of the handler, and what it builds still does', async () => {
   const { rows } = stored([['large', 'x'.repeat(65_000)], ...cards(1_000)])
   const reading = `const all = comet.rows.list({ limit: 1000 }); const large = [1, 2, 3].map(() => comet.rows.get('large'))`
-  assert.equal(await reply(inWorker, `${reading}; return all.length + large.length`, { rows }), 1_003)
+  assert.equal(
+    await reply(inWorker, `${reading}; return all.length + large.length`, { rows }),
+    1_003
+  )
   const filling = `comet.rows.get('card/1000'); const all = []; for (;;) all.push('x'.repeat(5000) + all.length)`
   const outcome = await get(inWorker, filling, { rows })
-  assert.deepEqual(!outcome.ok && [outcome.error.code, outcome.error.allowed], ['MEMORY_EXCEEDED', 100_000])
+  assert.deepEqual(!outcome.ok && [outcome.error.code, outcome.error.allowed], [
+    'MEMORY_EXCEEDED',
+    100_000
+  ])
   assert.equal(await code(inThread, `for (;;) comet.rows.get('none')`, { rows }), 'STEPS_EXCEEDED')
 })
 
@@ -143,14 +159,22 @@ for (const [call, expected, message] of [
   [`put('a', { when: new Date(NaN) })`, 'VALUE_INVALID', /the row\.when/],
   [`put('a', { run() {} })`, 'VALUE_INVALID', /the row\.run is a function/],
   [`put('a', 'x'.repeat(65_536))`, 'ROW_TOO_LARGE', /65,536 bytes/],
-  [`put('a', Array(40).fill(0).reduce((half) => [half, half], 0))`, 'ROW_TOO_LARGE', /65,536 bytes/],
+  [
+    `put('a', Array(40).fill(0).reduce((half) => [half, half], 0))`,
+    'ROW_TOO_LARGE',
+    /65,536 bytes/
+  ],
   [`list('card/')`, 'ARGUMENT_INVALID', /has to be an object/],
   [`list({ startAfter: 'a' })`, 'ARGUMENT_INVALID', /no option startAfter/],
   [`list({ limit: 1.5 })`, 'ARGUMENT_INVALID', /whole number/],
   [`list({ limit: 1001 })`, 'ROWS_EXCEEDED', /at most 1,000 rows/],
   [`list({ revers: true })`, 'ARGUMENT_INVALID', /the nearest one is reverse/],
   [`get('forbidden')`, 'ROWS_EXCEEDED', /too much/],
-  [`count(); for (let at = 0; at <= 1000; at++) comet.rows.delete('a')`, 'ROWS_EXCEEDED', /1,000 rows/],
+  [
+    `count(); for (let at = 0; at <= 1000; at++) comet.rows.delete('a')`,
+    'ROWS_EXCEEDED',
+    /1,000 rows/
+  ],
   [
     `count(); for (const large of Array(17).fill('x'.repeat(65_000))) comet.rows.put('a', large)`,
     'ROWS_EXCEEDED',
@@ -194,6 +218,9 @@ test('there are no rows without a store, in onMerge, or while the module loads',
 test('a store that throws ends the run, whatever the handler catches, and the worker continues', async () => {
   const rows = (): Rows => assert.fail('the disk is gone')
   for (const call of [`get('a')`, `put('a', 1)`])
-    assert.equal(await code(inWorker, `try { comet.rows.${call} } catch {}`, { rows }), 'SANDBOX_FAULT')
+    assert.equal(
+      await code(inWorker, `try { comet.rows.${call} } catch {}`, { rows }),
+      'SANDBOX_FAULT'
+    )
   assert.equal(await reply(inWorker, 'return 1'), 1)
 })

@@ -31,7 +31,10 @@ test('a script has its modules in the order of their imports, each once, without
     'first.js': "export const first = 'https://a'.length\n"
   }
   const script = linkScript('a/main.js', (path) => files[path]!)
-  assert.deepEqual(new Function(`return ${script}`)()({ log: 'given' }), { count: 10, log: 'given' })
+  assert.deepEqual(new Function(`return ${script}`)()({ log: 'given' }), {
+    count: 10,
+    log: 'given'
+  })
   assert.doesNotMatch(script, /About|@type/)
   assert.equal(new Function(`return ${linkScript('one.js', () => 'export default 1\n')}`)()(), 1)
 })
@@ -43,7 +46,11 @@ test('linking removes nothing from a module but comments, imports and exports', 
     const body = text
       .replace(/^import [^']*'.*'$/gm, '')
       .replace(/^export (default )?/gm, (_, is) => (is ? 'return ' : ''))
-    assert.equal(await compact(linked.replace(/^.*\n.*/, '() => {')), await compact(`() => {${body}}`), path)
+    assert.equal(
+      await compact(linked.replace(/^.*\n.*/, '() => {')),
+      await compact(`() => {${body}}`),
+      path
+    )
   }
 })
 
@@ -60,7 +67,9 @@ test('no top-level name of a script hides a global, or a name of another module'
     // esbuild resolves such a conflict by adding a number to the name.
     const source = modulesOf(entry).map(readGuestFile).join()
     const numbered =
-      outputFiles[0]!.text.match(/(?<=^(?:var|function|async function) (?:\{.*)?)\b[a-z]\w*\d\b/gim) ?? []
+      outputFiles[0]!.text.match(
+        /(?<=^(?:var|function|async function) (?:\{.*)?)\b[a-z]\w*\d\b/gim
+      ) ?? []
     assert.deepEqual(
       numbered.filter((name) => !source.includes(name)),
       [],

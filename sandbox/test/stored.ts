@@ -26,9 +26,14 @@ export async function departures(
     if (found.ok && found.chain !== undefined) sandbox.drop(found.chain)
     if (expected.ok && expected.chain !== undefined) reference.drop(expected.chain)
     const [one, other] = [shown(found), shown(expected)]
-    if (one !== other) problems.push(`in a batch ${one.slice(0, 600)}, and alone ${other.slice(0, 600)}`)
+    if (one !== other)
+      problems.push(`in a batch ${one.slice(0, 600)}, and alone ${other.slice(0, 600)}`)
     if (found.ok && found.chain === undefined)
-      next = { ...next, state: decodeValue(found.stored, 'the state', PLAIN_VALUE_BYTES), local: found.local }
+      next = {
+        ...next,
+        state: decodeValue(found.stored, 'the state', PLAIN_VALUE_BYTES),
+        local: found.local
+      }
   }
   return problems
 }
@@ -43,7 +48,8 @@ function encoded(state: unknown): Uint8Array | ModelError {
 }
 
 function shown(outcome: Outcome | StoredOutcome): string {
-  if (!outcome.ok) return outcome.error.handler === undefined ? outcome.error.message : comparable(outcome)
+  if (!outcome.ok)
+    return outcome.error.handler === undefined ? outcome.error.message : comparable(outcome)
   if (outcome.chain !== undefined) return comparable({ ...outcome, chain: '' })
   const {
     state,

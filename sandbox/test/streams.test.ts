@@ -64,7 +64,8 @@ it('they behave as in Node.js', async () => {
 })
 
 it('only a bundle that declares their rules, and can tell them from the earlier ones, loads them', () => {
-  const loads = (code: string, rules: number) => globalsFor(withRules(code, rules)).hasStandardStreams
+  const loads = (code: string, rules: number) =>
+    globalsFor(withRules(code, rules)).hasStandardStreams
   assert.equal(loads(`${ASKS}request.body.getReader()`, RULES.standards), true)
   assert.equal(loads(`${ASKS}request.body.getReader()`, RULES.first), false)
   assert.equal(loads(`${ASKS}new Response(request.body)`, RULES.standards), false)

@@ -21,7 +21,10 @@ function get(body: string) {
 
 async function reply(body: string): Promise<unknown> {
   const outcome = await get(body)
-  assert.ok(outcome.ok && outcome.chain === undefined, outcome.ok ? 'it waits' : outcome.error.message)
+  assert.ok(
+    outcome.ok && outcome.chain === undefined,
+    outcome.ok ? 'it waits' : outcome.error.message
+  )
   return outcome.reply
 }
 
@@ -52,7 +55,10 @@ it('hashes and secret keys behave as in Node.js', async () => {
   ])
     await assertAsInNode(body)
   const exporting = "subtle.exportKey('raw', await secret(hmac, 'sign'))"
-  assert.equal(await reply(`return ${exporting}.catch((error) => error.name)`), 'InvalidAccessError')
+  assert.equal(
+    await reply(`return ${exporting}.catch((error) => error.name)`),
+    'InvalidAccessError'
+  )
   assert.deepEqual(
     await reply('return [data, data.toReversed()].map((one) => subtle.timingSafeEqual(data, one))'),
     [true, false]
@@ -64,7 +70,10 @@ const PAIRS = [
   [{ name: 'Ed25519' }, generateKeyPairSync('ed25519')],
   ...['P-256', 'P-384', 'P-521'].map(
     (namedCurve) =>
-      [{ name: 'ECDSA', namedCurve, hash: 'SHA-384' }, generateKeyPairSync('ec', { namedCurve })] as const
+      [
+        { name: 'ECDSA', namedCurve, hash: 'SHA-384' },
+        generateKeyPairSync('ec', { namedCurve })
+      ] as const
   ),
   [{ name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' }, rsa],
   [{ name: 'RSA-PSS', hash: 'SHA-256', saltLength: 32 }, rsa]

@@ -27,7 +27,11 @@ export function object(handler: string, body: string, head = ''): string {
 }
 
 /** Runs the body of an onGet. */
-export function get(sandbox: Sandbox, body: string, more: Partial<Invocation> = {}): Promise<Outcome> {
+export function get(
+  sandbox: Sandbox,
+  body: string,
+  more: Partial<Invocation> = {}
+): Promise<Outcome> {
   return sandbox.invoke({ code: object('onGet (caller)', body), event: event('get'), ...more })
 }
 
@@ -43,17 +47,24 @@ export async function reply(
 }
 
 /** The code that an onGet with this body fails with, or 'ok'. */
-export async function code(sandbox: Sandbox, body: string, more: Partial<Invocation> = {}): Promise<string> {
+export async function code(
+  sandbox: Sandbox,
+  body: string,
+  more: Partial<Invocation> = {}
+): Promise<string> {
   const outcome = await get(sandbox, body, more)
   return outcome.ok ? 'ok' : outcome.error.code
 }
 
 /** An outcome as text that can be compared: everything but the wall-clock time. */
 export function comparable(outcome: Outcome): string {
-  return JSON.stringify({ ...outcome, usage: { ...outcome.usage, microseconds: 0 } }, (_, value) => {
-    if (typeof value === 'bigint') return `${value}n`
-    return value instanceof Uint8Array ? [...value] : value
-  })
+  return JSON.stringify(
+    { ...outcome, usage: { ...outcome.usage, microseconds: 0 } },
+    (_, value) => {
+      if (typeof value === 'bigint') return `${value}n`
+      return value instanceof Uint8Array ? [...value] : value
+    }
+  )
 }
 
 /** Runs `use` with a sandbox of one worker, and closes it. */

@@ -17,7 +17,11 @@ describe('a job of deployed code', async () => {
 
   const LOOP = object('onGet ({ payload })', 'for (let i = 0; i < payload; i++); this.n = 1')
 
-  async function threadOf(code: string, rounds: number, more: Partial<Batch> = {}): Promise<string> {
+  async function threadOf(
+    code: string,
+    rounds: number,
+    more: Partial<Batch> = {}
+  ): Promise<string> {
     const events = [{ event: event('get', { caller: { id: 'alice', payload: rounds } }) }]
     const outcomes: StoredOutcome[] = []
     const take = (outcome: StoredOutcome) => outcomes.push(outcome) > 0
@@ -95,7 +99,11 @@ describe('attacks on the way of values', async () => {
       assert.ok(steps.length > 0)
       for (const [index, step] of steps.entries()) {
         // Each is an object of its own, so that no earlier attack sends it to a worker.
-        const invocation = { ...invocationOf(step), isDeployed: true, fairness: `${group} ${index}` }
+        const invocation = {
+          ...invocationOf(step),
+          isDeployed: true,
+          fairness: `${group} ${index}`
+        }
         assert.deepEqual(await departures(both, invocation, worker), [], invocation.code)
       }
     })

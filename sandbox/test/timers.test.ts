@@ -34,7 +34,10 @@ test('timers that are set and cleared are actions, in order', async () => {
 test('what is no timer throws where it is asked for', async () => {
   assert.match(await problem('comet.setTimer()'), /needs the name/)
   assert.match(await problem(`comet.setTimer('a')`), /needs a time/)
-  assert.match(await problem(`comet.setTimer('a', { every: true })`), /times as milliseconds or as text/)
+  assert.match(
+    await problem(`comet.setTimer('a', { every: true })`),
+    /times as milliseconds or as text/
+  )
   assert.match(
     await problem(`comet.setTimer('a', { every: 5, on: 'all' })`),
     /on: 'primary' or on: 'replica'/
@@ -54,7 +57,10 @@ test('names and times are cut, and well-formed', async () => {
 })
 
 test('onMerge sets timers for absolute times, and clears them', async () => {
-  const code = object('onMerge ()', `comet.setTimer('a', { at: new Date(7) }); comet.clearTimer('b')`)
+  const code = object(
+    'onMerge ()',
+    `comet.setTimer('a', { at: new Date(7) }); comet.clearTimer('b')`
+  )
   const outcome = await sandbox.invoke({ code, event: event('merge', { siblings: [] }), state: {} })
   assert.ok(outcome.ok)
   assert.deepEqual(
@@ -84,7 +90,11 @@ test('onMerge sets no timers relative to now', async () => {
 test('onTimer receives its tick', async () => {
   const code = object('ticks: [], onTimer (timer)', 'this.ticks.push(timer)')
   const timer = { name: 'tick', due: 5, missed: 2, on: 'primary' }
-  const outcome = await sandbox.invoke({ code, event: event('timer', { timer }), state: { ticks: [] } })
+  const outcome = await sandbox.invoke({
+    code,
+    event: event('timer', { timer }),
+    state: { ticks: [] }
+  })
   assert.ok(outcome.ok && outcome.chain === undefined)
   assert.deepEqual([outcome.decision, outcome.state], ['keep', { ticks: [timer] }])
 })

@@ -15,7 +15,8 @@ const MAX_BYTES = 1_000_000
 
 const hex = (bytes: Uint8Array | undefined) => bytes && Buffer.from(bytes).toString('hex')
 const cborOf = (value: unknown) => encodeValue(value, 'the state', MAX_BYTES)
-const messageOf = (value: unknown) => encodeParts([{ name: 'the state', value, maxBytes: MAX_BYTES }])
+const messageOf = (value: unknown) =>
+  encodeParts([{ name: 'the state', value, maxBytes: MAX_BYTES }])
 
 const NAMES = [
   'a',
@@ -46,11 +47,14 @@ function numberOf(prng: Prng): number {
 
 function textOf(prng: Prng): string {
   const units = UNITS.slice(0, 1 + prng.below(UNITS.length))
-  return Array.from({ length: prng.pick([0, 1, 5, 23, 24, 70, 256]) }, () => prng.pick(units)).join('')
+  return Array.from({ length: prng.pick([0, 1, 5, 23, 24, 70, 256]) }, () => prng.pick(units)).join(
+    ''
+  )
 }
 
 function drawnValue(prng: Prng, depth: number): Value {
-  const items = () => Array.from({ length: prng.pick([0, 1, 3, 3, 25]) }, () => drawnValue(prng, depth + 1))
+  const items = () =>
+    Array.from({ length: prng.pick([0, 1, 3, 3, 25]) }, () => drawnValue(prng, depth + 1))
   return prng.pick<() => Value>([
     () => prng.pick([null, true, false]),
     () => numberOf(prng) || 0,
@@ -61,7 +65,10 @@ function drawnValue(prng: Prng, depth: number): Value {
     () => new Date(Math.trunc(numberOf(prng)) % 8.64e15),
     ...(depth < 3 ? [items, () => stateOf(prng, depth + 1)] : []),
     ...(depth < 2
-      ? [() => new Set(items()), () => new Map(items().map((key) => [key, drawnValue(prng, depth + 1)]))]
+      ? [
+          () => new Set(items()),
+          () => new Map(items().map((key) => [key, drawnValue(prng, depth + 1)]))
+        ]
       : [])
   ])()
 }
@@ -73,7 +80,9 @@ function stateOf(prng: Prng, depth = 0): Value {
 }
 
 function damaged(prng: Prng, bytes: Uint8Array): Uint8Array {
-  const copy = Uint8Array.from(prng.chance(0.1) ? bytes.subarray(0, prng.below(bytes.length)) : bytes)
+  const copy = Uint8Array.from(
+    prng.chance(0.1) ? bytes.subarray(0, prng.below(bytes.length)) : bytes
+  )
   const at = prng.below(copy.length)
   copy[at] = prng.pick([prng.below(256), prng.below(20), copy[at]! ^ 1, copy[at]! + 1])
   return copy
@@ -104,7 +113,8 @@ describe('the translators', () => {
       for (let round = 0; round < 5; round++) {
         const [cbor, message] = [damaged(prng, intactCbor), damaged(prng, intactMessage)]
         const read = fromCbor(cbor)
-        if (read !== undefined) assert.equal(hex(read), hex(messageOf(decodeValue(cbor))), `seed ${seed}`)
+        if (read !== undefined)
+          assert.equal(hex(read), hex(messageOf(decodeValue(cbor))), `seed ${seed}`)
         // QuickJS never writes a key twice in one object or collection, so `toCbor` does not look for that.
         const written = toCbor(message, MAX_BYTES)?.cbor
         if (written === undefined || fromCbor(written) === undefined) continue
@@ -153,7 +163,8 @@ describe('a batch comes to the same as single invocations', async () => {
       'this.same = this.a === this.b; this.a = this.b = [{ n: 1 }]',
     'shared parts within shared parts':
       'const b = new Uint8Array(2), a = [b, {}]; this.all = [a, a[1], [a, b], a]',
-    'parts that expand exponentially': 'let a = []; for (let i = 0; i < 60; i++) a = [a, a]; this.a = a',
+    'parts that expand exponentially':
+      'let a = []; for (let i = 0; i < 60; i++) a = [a, a]; this.a = a',
     'a cycle': 'this.a = [this]',
     'undefined properties':
       'this.keys = Object.keys(this); for (let i = 0; i < 30; i++) this["u" + i] = undefined',
@@ -169,13 +180,15 @@ describe('a batch comes to the same as single invocations', async () => {
     'a part of a buffer':
       'this.size = this.b?.buffer.byteLength; this.b = new Uint8Array([1, 2, 3]).subarray(1, 2)',
     'two arrays of one buffer': 'this.a = new Uint8Array([1, 2]); this.b = this.a.subarray(1)',
-    'big integers': 'this.all = [0n, -1n, 127n, 128n, -128n, -129n, 2n ** 31n, -(2n ** 64n), 2n ** 8190n]',
+    'big integers':
+      'this.all = [0n, -1n, 127n, 128n, -128n, -129n, 2n ** 31n, -(2n ** 64n), 2n ** 8190n]',
     'a big integer that is too large': 'this.a = 2n ** 8191n',
     'the name __proto__': 'this.a = JSON.parse(\'{"__proto__": 1}\')',
     'dates, maps and sets':
       'const d = new Date(); this.a = [d, d, new Date(-1), new Map([[d, new Set([-0, d, {}, {}])]])]',
     'an invalid Date': 'this.a = new Date(NaN)',
-    'a Map that holds undefined, or itself': 'const m = new Map(); this.a = m.set(1, this.a ? m : undefined)',
+    'a Map that holds undefined, or itself':
+      'const m = new Map(); this.a = m.set(1, this.a ? m : undefined)',
     NaN: 'this.a = [NaN]',
     'the deepest nesting': 'let a = 0; for (let i = 0; i < 63; i++) a = [a]; this.a = a',
     'deeper nesting': 'let a = 0; for (let i = 0; i < 64; i++) a = [a]; this.a = a',
@@ -191,7 +204,11 @@ describe('a batch comes to the same as single invocations', async () => {
   it('with events for which the code has no handler', async () => {
     for (const type of ['get', 'put', 'update', 'load', 'timer'] as const)
       for (const state of [undefined, { b: 2 }, 'no object']) {
-        const invocation = { code: 'export default { a: 1 }', state, event: event(type, { incoming: 5 }) }
+        const invocation = {
+          code: 'export default { a: 1 }',
+          state,
+          event: event(type, { incoming: 5 })
+        }
         assert.deepEqual(await departures(sandbox, invocation), [])
       }
   })
@@ -201,7 +218,11 @@ describe('a batch comes to the same as single invocations', async () => {
       export default { onGet () { this.state = back(this.state) } }`
     for (let seed = 0; seed < 15; seed++) {
       const state = { state: stateOf(createPrng(`handler ${seed}`)) }
-      assert.deepEqual(await departures(sandbox, { code, state, event: event('get') }), [], `seed ${seed}`)
+      assert.deepEqual(
+        await departures(sandbox, { code, state, event: event('get') }),
+        [],
+        `seed ${seed}`
+      )
     }
   })
 })

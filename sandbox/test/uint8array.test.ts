@@ -8,7 +8,12 @@ import { code, event, get, object, reply } from './support.ts'
 
 const sandbox = await createSandbox({
   workers: 0,
-  limits: { instructions: 10_000_000, steps: 100_000_000, memoryBytes: 8_000_000, stateBytes: 1_000_000 }
+  limits: {
+    instructions: 10_000_000,
+    steps: 100_000_000,
+    memoryBytes: 8_000_000,
+    stateBytes: 1_000_000
+  }
 })
 after(() => sandbox.close())
 
@@ -115,7 +120,8 @@ it('each byte costs steps, and the result costs memory', async () => {
     const body = (size: number, used: string) =>
       `const bytes = new Uint8Array(${size}), text = 'A'.repeat(${size}), { toHex } = bytes; ${used}`
     const stepsOf = async (size: number) =>
-      (await get(sandbox, body(size, call))).usage.steps - (await get(sandbox, body(size, ''))).usage.steps
+      (await get(sandbox, body(size, call))).usage.steps -
+      (await get(sandbox, body(size, ''))).usage.steps
     assert.ok((await stepsOf(11_000)) - (await stepsOf(1_000)) >= 4 * 10_000, call)
     const limits = { steps: 2_000_000 }
     assert.equal(await code(sandbox, body(1_000, `for (;;) ${call}`), { limits }), 'STEPS_EXCEEDED')

@@ -7,10 +7,14 @@ import {
 } from 'quickjs-emscripten'
 
 /** What a handler came to: what it answered, or `name: message` of what it threw, and where. */
-export type Answer = { readonly answered: unknown } | { readonly threw: string; readonly stack: string }
+export type Answer =
+  { readonly answered: unknown } | { readonly threw: string; readonly stack: string }
 
 /** Runs the onGet of an object's code in a runtime and context of its own. */
-export async function runUnmetered(code: string, caller: unknown = { id: 'alice' }): Promise<Answer> {
+export async function runUnmetered(
+  code: string,
+  caller: unknown = { id: 'alice' }
+): Promise<Answer> {
   // The shipped build asks the host's clock for the offset from UTC.
   process.env.TZ = 'UTC'
   const interpreter = await nextInterpreter()

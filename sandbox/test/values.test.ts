@@ -20,14 +20,18 @@ const { value: anyValue } = fc.letrec<{ value: Value }>((tie) => ({
     fc.constant(null),
     fc.boolean(),
     fc.integer(),
-    fc.double({ noNaN: true, noDefaultInfinity: true }).map((number) => (number === 0 ? 0 : number)),
+    fc
+      .double({ noNaN: true, noDefaultInfinity: true })
+      .map((number) => (number === 0 ? 0 : number)),
     text,
     fc.bigInt(),
     fc.uint8Array({ maxLength: 20 }).map((bytes) => new Uint8Array(bytes)),
     fc.date({ noInvalidDate: true }),
     fc.array(tie('value'), { maxLength: 4 }),
     fc.array(tie('value'), { maxLength: 4 }).map((members) => new Set(members)),
-    fc.array(fc.tuple(tie('value'), tie('value')), { maxLength: 3 }).map((entries) => new Map(entries)),
+    fc
+      .array(fc.tuple(tie('value'), tie('value')), { maxLength: 3 })
+      .map((entries) => new Map(entries)),
     fc
       .dictionary(
         fc.oneof(text, fc.constantFrom('__proto__', '0', '17', '-1', '4294967295', '01', 'toJSON')),
@@ -36,7 +40,9 @@ const { value: anyValue } = fc.letrec<{ value: Value }>((tie) => ({
           maxKeys: 4
         }
       )
-      .map((object) => Object.defineProperties({}, Object.getOwnPropertyDescriptors(object)) as Value)
+      .map(
+        (object) => Object.defineProperties({}, Object.getOwnPropertyDescriptors(object)) as Value
+      )
   )
 }))
 
@@ -181,7 +187,10 @@ test('what is not a value is refused, with its path', async () => {
     ['return { a: Symbol() }', 'the reply.a is a symbol'],
     ['return new Date(NaN)', 'the reply is an invalid Date'],
     ['return { m: new WeakMap() }', 'the reply.m is an instance of WeakMap'],
-    ['return { m: new Map([[1, 2], [3, /a/]]) }', 'the reply.m.values()[1] is an instance of RegExp'],
+    [
+      'return { m: new Map([[1, 2], [3, /a/]]) }',
+      'the reply.m.values()[1] is an instance of RegExp'
+    ],
     ['return new Map([[Symbol(), 1]])', 'the reply.keys()[0] is a symbol'],
     ['return new Map([[1, undefined]])', 'the reply.values()[0] is undefined'],
     ['return new Set([1, NaN])', 'the reply.values()[1] is NaN'],
@@ -283,7 +292,10 @@ test('64 levels are allowed both ways', async () => {
 
 test('shared parts of a state are written out too', async () => {
   const x = Array.from({ length: 100 }, (_, at) => at)
-  const outcome = await get(sandbox, 'const x = [...Array(100).keys()]; this.a = x; this.b = x; this.c = x')
+  const outcome = await get(
+    sandbox,
+    'const x = [...Array(100).keys()]; this.a = x; this.b = x; this.c = x'
+  )
   assert.ok(outcome.ok && outcome.chain === undefined, comparable(outcome))
   assert.deepEqual(outcome.state, { a: x, b: x, c: x })
 })

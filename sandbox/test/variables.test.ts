@@ -41,7 +41,11 @@ const DISCARDED = [
   ['it', 'const it = [2, 1]', 'it.sort()'],
   ['it', 'const it = []', 'it[1000] = 1'],
   ['it', 'const it = Array(5000).fill(0)', 'it[4321]++'],
-  ['it', 'const it = Array(5000).fill(0)', 'it[4321]++; await comet.get("a"); await comet.get("b")'],
+  [
+    'it',
+    'const it = Array(5000).fill(0)',
+    'it[4321]++; await comet.get("a"); await comet.get("b")'
+  ],
   ['it', 'const it = { a: { b: [{}] } }', 'it.a.b[0].c = 1'],
   ['it', 'const it = { a: 1 }', 'delete it.a'],
   ['it', 'const it = Object.create(null)', 'it[7] = 1'],
@@ -72,7 +76,10 @@ test('a change that would be discarded fails, and the error names the variable',
 })
 
 const HARMLESS = [
-  ['const table = []; for (let n = 0; n < 9; n++) table.push({ n })', 'table.map(({ n }) => n).sort()'],
+  [
+    'const table = []; for (let n = 0; n < 9; n++) table.push({ n })',
+    'table.map(({ n }) => n).sort()'
+  ],
   ['const word = /a/g', 'word.test("aa")'],
   ['const decoder = new TextDecoder()', 'decoder.decode(new Uint8Array([0xc3]), { stream: true })'],
   ['let depth = 0', 'depth++; await comet.get("a"); depth--'],
@@ -108,7 +115,11 @@ test('a variable that holds initial data is not the state', async () => {
       state: { items: [], n: 0 },
       event: event('update', { incoming: 1 })
     })
-    assert.match(outcome.ok ? '' : outcome.error.message, /^the code changed `(items|state|cart)`/, code)
+    assert.match(
+      outcome.ok ? '' : outcome.error.message,
+      /^the code changed `(items|state|cart)`/,
+      code
+    )
   }
 })
 
@@ -146,7 +157,10 @@ test('initial data with private fields fails a put, but an object that exists st
   const code = `${CLASSES}\nexport default { price: new Money(), onGet: () => 1 }`
   for (const type of ['load', 'put'] as const) {
     const outcome = await sandbox.invoke({ code, event: event(type) })
-    assert.match(outcome.ok ? '' : outcome.error.message, /^the state\.price is an instance of Money/)
+    assert.match(
+      outcome.ok ? '' : outcome.error.message,
+      /^the state\.price is an instance of Money/
+    )
   }
   for (const type of ['get', 'upgrade'] as const)
     assert.ok((await sandbox.invoke({ code, state: { price: {} }, event: event(type) })).ok, type)

@@ -45,7 +45,10 @@ it('an uploaded file costs the same whatever its bytes are', async () => {
     )
   const plain = await upload('abcde')
   assert.equal(plain.reply, 1e6)
-  assert.ok(plain.instructions < 2_000 && plain.steps < 2_500_000, `${plain.instructions}, ${plain.steps}`)
+  assert.ok(
+    plain.instructions < 2_000 && plain.steps < 2_500_000,
+    `${plain.instructions}, ${plain.steps}`
+  )
   for (const content of ['1,2\r\n', '\r', '\r\n', '-', '\xff', `\r\n--${BOUNDARY.slice(1)}x`]) {
     const { reply, instructions, steps } = await upload(content)
     assert.deepEqual([reply, instructions, steps], [plain.reply, plain.instructions, plain.steps])
@@ -56,7 +59,10 @@ it('fields that code does not ask for cost no instructions', async () => {
   const forms = [
     (count: number) => multipart(Array(count).fill(['name="a"', ''])),
     (count: number) => multipart(Array(count).fill(['name="a"; filename=""', ''])),
-    ...['a&', '%&', '+=+&', '%ff&'].map((pair) => (count: number) => [URLENCODED, pair.repeat(count)])
+    ...['a&', '%&', '+=+&', '%ff&'].map((pair) => (count: number) => [
+      URLENCODED,
+      pair.repeat(count)
+    ])
   ]
   for (const form of forms) {
     const costOf = async (count: number) =>
@@ -81,16 +87,23 @@ for (const [name, body] of Object.entries(SERIES))
   })
 
 it('a form that Node.js has written is read with the same fields', async () => {
-  const text = fc.string({ unit: fc.constantFrom('\r\n', '-', '--', '"', ';', 'é', 'a', ' '), maxLength: 8 })
+  const text = fc.string({
+    unit: fc.constantFrom('\r\n', '-', '--', '"', ';', 'é', 'a', ' '),
+    maxLength: 8
+  })
   const fields = fc.array(fc.tuple(text, text, fc.boolean()), { minLength: 1, maxLength: 4 })
   const read = `${FORM}
     return Promise.all([...form].map(async ([name, value]) => [name, await (value.text?.() ?? value), value instanceof File]))`
   await fc.assert(
     fc.property(fields, async (entries) => {
       const form = new FormData()
-      for (const [name, value, isFile] of entries) form.append(name, isFile ? new File([value], 'f') : value)
+      for (const [name, value, isFile] of entries)
+        form.append(name, isFile ? new File([value], 'f') : value)
       const response = new Response(form)
-      const { reply } = await run(read, [response.headers.get('content-type'), await response.bytes()])
+      const { reply } = await run(read, [
+        response.headers.get('content-type'),
+        await response.bytes()
+      ])
       assert.deepEqual(reply, entries)
     }),
     { seed: 41, numRuns: 100 }
@@ -98,7 +111,20 @@ it('a form that Node.js has written is read with the same fields', async () => {
 })
 
 it('a URL-encoded form is read as URLSearchParams reads it', async () => {
-  const unit = fc.constantFrom('x', '=', '&', '+', '?', '%', '%z', '%2B', '%26', '%25', '%c3%A9', '%EF%BB%BF')
+  const unit = fc.constantFrom(
+    'x',
+    '=',
+    '&',
+    '+',
+    '?',
+    '%',
+    '%z',
+    '%2B',
+    '%26',
+    '%25',
+    '%c3%A9',
+    '%EF%BB%BF'
+  )
   await fc.assert(
     fc.property(fc.string({ unit }), async (body) => {
       const { reply } = await run(`${FORM}; return [...form]`, [URLENCODED, body])
@@ -117,6 +143,7 @@ it('a form that is not UTF-8 is read as windows-1252, whatever it declares', asy
     [URLENCODED, Buffer.from('\xe9=caf\xe9 \x80\x9f', 'latin1')],
     [type, parts]
   ] as const)
-    for (const rest of ['', '; charset=ISO-8859-1']) assert.equal(await read(plain + rest, body), 'é,café €Ÿ')
+    for (const rest of ['', '; charset=ISO-8859-1'])
+      assert.equal(await read(plain + rest, body), 'é,café €Ÿ')
   assert.equal(await read(`${URLENCODED}; charset=iso-8859-1`, 'a=%C3%A9&b=é'), 'a,é,b,é')
 })

@@ -22,7 +22,10 @@ const BODIES = [
   "return new TextDecoder('utf-8', { fatal: true }).decode(Uint8Array.of(0xff))",
   "return new TextDecoder('nonsense')",
   "return new TextDecoder().decode('text')",
-  streamed('utf-8', '0xef, 0xbb, 0xbf, 0xf0, 0x9f, 0x98, 0x80, 0xef, 0xbb, 0xbf, 0x80, 0xe2, 97, 0xc3'),
+  streamed(
+    'utf-8',
+    '0xef, 0xbb, 0xbf, 0xf0, 0x9f, 0x98, 0x80, 0xef, 0xbb, 0xbf, 0x80, 0xe2, 97, 0xc3'
+  ),
   streamed('utf-16le', '0xff, 0xfe, 0x3d, 0xd8, 0x00, 0xde, 97, 0'),
   "const u = new URL('../ä b?x=1#h', 'HTTPS://me:pw@Bücher.example:443/a/b/c'); return [u, u.origin, u.username, u.port, u.hash]",
   "return new URL('/relative')",
@@ -89,7 +92,11 @@ it('console formats values, and too many lines fail no event', async () => {
     lines[0],
     "it is 5% { a: [ 1, 'x' ], m: Map { 1 => 2n }, 'b c': Uint8Array [ 0 ], o: [Circular] }"
   )
-  assert.deepEqual(lines.slice(63), ['62', '(further lines of this event are left out)', 'deleteSelf'])
+  assert.deepEqual(lines.slice(63), [
+    '62',
+    '(further lines of this event are left out)',
+    'deleteSelf'
+  ])
 })
 
 it('their work is metered', async () => {
@@ -104,7 +111,9 @@ it('their work is metered', async () => {
   ]
   for (const call of calls)
     assert.equal(
-      await code(sandbox, `const text = 'a'.repeat(9000); for (let n = 0; n < 100; n++) ${call}`, { limits }),
+      await code(sandbox, `const text = 'a'.repeat(9000); for (let n = 0; n < 100; n++) ${call}`, {
+        limits
+      }),
       'STEPS_EXCEEDED',
       call
     )

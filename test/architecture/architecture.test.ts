@@ -65,9 +65,13 @@ describe('the architecture', () => {
       shippedFiles()
         .filter((path) => read(path).includes('setFlagsFromString'))
         .sort(),
-      ['packages/applications/servers/src/archive/application.ts', 'packages/tools/cli/src/node/heap.ts']
+      [
+        'packages/applications/servers/src/archive/application.ts',
+        'packages/tools/cli/src/node/heap.ts'
+      ]
     ))
-  it('has an index.ts in each package for other packages only', () => assertNone(checkIndexImports(sources)))
+  it('has an index.ts in each package for other packages only', () =>
+    assertNone(checkIndexImports(sources)))
   it('has no unused exports', () => assertNone(checkUnusedExports(sources, readOuterTests())))
   it('names only existing paths in its documents', () => {
     assertNone(documents().flatMap((path) => checkPaths(path, read(path), exists)))
@@ -77,7 +81,8 @@ describe('the architecture', () => {
     assertNone(sources.flatMap(({ path }) => checkComments(path, read(path), files)))
   })
   it('has no broken links in its documents', () => {
-    const found = (path: string) => (exists(path) ? (path.endsWith('.md') ? read(path) : '') : undefined)
+    const found = (path: string) =>
+      exists(path) ? (path.endsWith('.md') ? read(path) : '') : undefined
     assertNone(documents().flatMap((path) => checkLinks(path, read(path), found)))
   })
   it('redirects each page that has moved to a place that exists', () => {

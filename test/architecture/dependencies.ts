@@ -44,7 +44,12 @@ export function checkReasons(manifests: readonly Manifest[], list: string): Comp
     for (const name of [...needed, ...other]) {
       if (isOurs(name) || reasons.has(name)) continue
       complaints.push(
-        complain(path, 0, `'${name}' has no line in ${LIST}`, `add "- \`${name}\`: why", or do without it`)
+        complain(
+          path,
+          0,
+          `'${name}' has no line in ${LIST}`,
+          `add "- \`${name}\`: why", or do without it`
+        )
       )
     }
   }
@@ -56,7 +61,10 @@ export function checkReasons(manifests: readonly Manifest[], list: string): Comp
 }
 
 /** A package declares what its sources import, and its sources import what it declares. */
-export function checkDeclared(manifests: readonly Manifest[], sources: readonly Source[]): Complaint[] {
+export function checkDeclared(
+  manifests: readonly Manifest[],
+  sources: readonly Source[]
+): Complaint[] {
   const root = manifests.find(({ path }) => path === 'package.json')
   return PACKAGES.flatMap((home) => {
     const manifest = manifests.find(({ path }) => path === `${home.folder}/package.json`)
@@ -69,10 +77,14 @@ export function checkDeclared(manifests: readonly Manifest[], sources: readonly 
         const name = packageOf(specifier)
         const known = name === undefined || declared.has(name) || name === home.name
         if (known || (isTest && (isOurs(name) || root?.other.includes(name)))) return []
-        return [complain(path, line, `'${name}' is not declared in ${manifest.path}`, 'declare it there')]
+        return [
+          complain(path, line, `'${name}' is not declared in ${manifest.path}`, 'declare it there')
+        ]
       })
     )
-    const used = new Set(own.flatMap(({ imports }) => imports.map(({ specifier }) => packageOf(specifier))))
+    const used = new Set(
+      own.flatMap(({ imports }) => imports.map(({ specifier }) => packageOf(specifier)))
+    )
     const unused = manifest.needed.filter((name) => !used.has(name))
     return [
       ...undeclared,

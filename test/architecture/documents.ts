@@ -5,7 +5,11 @@ import { type Complaint, resolve } from './packages.ts'
 const PATH = /^(?:packages|sandbox|test|examples|benchmarks|docs)\/[\w@./-]+$/
 
 /** @param exists is called with paths from the root of the repository */
-export function checkPaths(path: string, text: string, exists: (path: string) => boolean): Complaint[] {
+export function checkPaths(
+  path: string,
+  text: string,
+  exists: (path: string) => boolean
+): Complaint[] {
   return text.split('\n').flatMap((content, at) =>
     [...content.matchAll(/`([^`]+)`/g)]
       .map(([, quoted]) => quoted!.replace(/:\d+$/, ''))
@@ -22,7 +26,8 @@ export function checkPaths(path: string, text: string, exists: (path: string) =>
 
 export const COMMENT = /^\s*(?:\/\/|\/?\*).*| \/\/ .*/
 /** A source file or a page. A name after a placeholder or a wildcard, as in `NAME.aso.ts` or `*.test.ts`, is not one. */
-const FILE = /(?<![\w@./*-])(?:\.\.?\/)*((?:[a-z][a-z\d-]*\/)*[a-z][a-z\d-]*(?:\.test)?\.(?:tsx?|md))\b/g
+const FILE =
+  /(?<![\w@./*-])(?:\.\.?\/)*((?:[a-z][a-z\d-]*\/)*[a-z][a-z\d-]*(?:\.test)?\.(?:tsx?|md))\b/g
 
 /**
  * Comments abbreviate paths: `objects/chains.ts` stands for packages/dht/objects/src/chains.ts. So a name counts as existing if some file has that
@@ -35,7 +40,8 @@ export function checkComments(path: string, text: string, files: readonly string
     const folders = named.split('/')
     const name = `/${folders.pop()}`
     return files.some(
-      (file) => `/${file}`.endsWith(name) && folders.every((folder) => file.split('/').includes(folder))
+      (file) =>
+        `/${file}`.endsWith(name) && folders.every((folder) => file.split('/').includes(folder))
     )
   }
   return text.split('\n').flatMap((content, at) =>
@@ -63,8 +69,17 @@ export function checkLinks(
       const [file = '', fragment] = target.split('#')
       const other = file === '' ? path : resolve(path, `./${file}`)
       const found = read(other)
-      if (found !== undefined && (fragment === undefined || anchorsOf(found).has(fragment))) return []
-      return [{ path, line: at + 1, rule: 'links', found: `${target} leads nowhere`, instead: 'correct it' }]
+      if (found !== undefined && (fragment === undefined || anchorsOf(found).has(fragment)))
+        return []
+      return [
+        {
+          path,
+          line: at + 1,
+          rule: 'links',
+          found: `${target} leads nowhere`,
+          instead: 'correct it'
+        }
+      ]
     })
   )
 }

@@ -50,7 +50,9 @@ function textOf(tokens: readonly Token[], at: number, count: number): string {
 
 function argumentAt(tokens: readonly Token[], at: number): Import[] {
   const argument = tokens[at]
-  return argument?.kind === 'string' ? [{ specifier: argument.text, line: argument.line, names: ['*'] }] : []
+  return argument?.kind === 'string'
+    ? [{ specifier: argument.text, line: argument.line, names: ['*'] }]
+    : []
 }
 
 /** `import …from 'x'`, `import 'x'`, `export {…} from 'x'`, `export * from 'x'`. */
@@ -81,9 +83,16 @@ function clauseAt(tokens: readonly Token[], at: number): Import[] {
 
 /** Whether the token may appear between `import` or `export` and the path. If not, this is a declaration. */
 function isClause({ kind, text }: Token): boolean {
-  const declares = ['const', 'let', 'function', 'class', 'interface', 'enum', 'abstract', 'async'].includes(
-    text
-  )
+  const declares = [
+    'const',
+    'let',
+    'function',
+    'class',
+    'interface',
+    'enum',
+    'abstract',
+    'async'
+  ].includes(text)
   return (kind === 'word' && !declares) || ['{', '}', ',', '*'].includes(text)
 }
 
@@ -92,7 +101,9 @@ function readNames(tokens: readonly Token[], open: number, names: string[]): num
   let at = open + 1
   while (at < tokens.length && tokens[at]!.text !== '}') {
     const isModifier =
-      tokens[at]!.text === 'type' && tokens[at + 1]!.kind === 'word' && tokens[at + 1]!.text !== 'as'
+      tokens[at]!.text === 'type' &&
+      tokens[at + 1]!.kind === 'word' &&
+      tokens[at + 1]!.text !== 'as'
     if (isModifier) at++
     names.push(tokens[at]!.text)
     while (at < tokens.length && tokens[at]!.text !== ',' && tokens[at]!.text !== '}') at++

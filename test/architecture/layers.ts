@@ -5,7 +5,14 @@
 // 3. Relative imports stay within the package, and only tests import tests.
 // 4. A test may also import packages of the same layer, or any interface if it tests one, and files that the tests of these packages share.
 // 5. Outside its tests, a package imports from its own part and from earlier ones only.
-import { type Complaint, isRelative, PACKAGES, type Package, resolve, type Source } from './packages.ts'
+import {
+  type Complaint,
+  isRelative,
+  PACKAGES,
+  type Package,
+  resolve,
+  type Source
+} from './packages.ts'
 
 const RULE = 'layers'
 
@@ -34,7 +41,10 @@ function relativeImport({ path, home, isTest }: Source, specifier: string): Reas
     if (isTest && isSharedByTests(home, target)) return undefined
     // Benchmarks measure, and the bundlers pack, parts that packages do not export.
     if (home.folder === 'benchmarks' || path.startsWith(`${home.folder}/bin/`)) return undefined
-    return { found: `'${specifier}' leaves ${home.folder}`, instead: 'import the other package by its name' }
+    return {
+      found: `'${specifier}' leaves ${home.folder}`,
+      instead: 'import the other package by its name'
+    }
   }
   if (!isTest && (target.startsWith(`${home.folder}/test/`) || target.endsWith('.test.ts'))) {
     return {
@@ -48,7 +58,9 @@ function relativeImport({ path, home, isTest }: Source, specifier: string): Reas
 /** Whether the file belongs to the tests of a package in this layer or a lower one. */
 function isSharedByTests(home: Package, target: string): boolean {
   if (target.startsWith('test/')) return true
-  return PACKAGES.some((other) => isOpenToTests(home, other) && target.startsWith(`${other.folder}/test/`))
+  return PACKAGES.some(
+    (other) => isOpenToTests(home, other) && target.startsWith(`${other.folder}/test/`)
+  )
 }
 
 /** The files that are imported by themselves, because the index brings too much: Node.js into a browser, or the bundler or interpreter into a node. */
@@ -115,10 +127,16 @@ function packageImport({ home, isTest }: Source, specifier: string): Reason | un
   if (target === undefined) return undefined
   if (target === home) {
     if (isTest) return undefined
-    return { found: `${home.name} imports itself by name`, instead: 'use a relative import of the file' }
+    return {
+      found: `${home.name} imports itself by name`,
+      instead: 'use a relative import of the file'
+    }
   }
   if (specifier !== target.name && !SUBPATHS.has(specifier)) {
-    return { found: `'${specifier}' reaches into ${target.name}`, instead: `import '${target.name}'` }
+    return {
+      found: `'${specifier}' reaches into ${target.name}`,
+      instead: `import '${target.name}'`
+    }
   }
   if (!mayImport(home, target, isTest)) return tooHigh(home, target)
   if (isTest || partOf(target) <= partOf(home)) return undefined
@@ -131,7 +149,9 @@ function packageImport({ home, isTest }: Source, specifier: string): Reason | un
 /** The sandbox belongs to the first part, and the examples and benchmarks to the last. */
 function partOf({ folder }: Package): number {
   if (folder === 'sandbox') return 0
-  return folder.startsWith('packages/') ? PARTS.indexOf(folder.split('/')[1] ?? '') : PARTS.length - 1
+  return folder.startsWith('packages/')
+    ? PARTS.indexOf(folder.split('/')[1] ?? '')
+    : PARTS.length - 1
 }
 
 function mayImport(home: Package, target: Package, isTest: boolean): boolean {
@@ -144,10 +164,12 @@ function isOpenToTests(home: Package, target: Package): boolean {
 }
 
 function tooHigh(home: Package, target: Package): Reason {
-  const where = (one: Package) => `${one.name} (layer ${one.layer}, ${one.pure ? 'pure' : 'with I/O'})`
+  const where = (one: Package) =>
+    `${one.name} (layer ${one.layer}, ${one.pure ? 'pure' : 'with I/O'})`
   return {
     found: `${where(home)} imports ${where(target)}`,
-    instead: 'move what both need to a lower layer, or emit an effect that a higher layer carries out'
+    instead:
+      'move what both need to a lower layer, or emit an effect that a higher layer carries out'
   }
 }
 
@@ -157,7 +179,9 @@ export function checkIndexImports(sources: readonly Source[]): Complaint[] {
     imports
       .filter(
         ({ specifier }) =>
-          !isTest && isRelative(specifier) && resolve(path, specifier) === `${home.folder}/src/index.ts`
+          !isTest &&
+          isRelative(specifier) &&
+          resolve(path, specifier) === `${home.folder}/src/index.ts`
       )
       .map(({ line, specifier }) => ({
         path,

@@ -7,7 +7,13 @@ const LIBRARY = 'packages/interfaces/library/src/'
 const ENTRIES = [`${LIBRARY}index.ts`, `${LIBRARY}internal.ts`]
 
 /** The library's folders, the lowest first. A file may use types from any folder, but code only from its own level and lower ones. */
-const LEVELS = [['auth'], ['driver', 'health', 'old-data'], ['backup', 'topics'], ['api'], ['start']]
+const LEVELS = [
+  ['auth'],
+  ['driver', 'health', 'old-data'],
+  ['backup', 'topics'],
+  ['api'],
+  ['start']
+]
 
 /** These belong to the public API, and import nothing that is higher than their users. */
 const SHARED = ['api/keys.ts', 'start/options.ts']
@@ -17,7 +23,11 @@ const MANUAL = ['start', 'build', 'operate', 'reference', 'more', 'internals']
 /** What exists once for each kind of object: the file name, and its folders for always-writable and for ordered objects. */
 const TWINS = [
   ['receipts.ts', 'packages/dht/request-path/src/request', 'packages/ordered/order/src/objects'],
-  ['sources.ts', 'packages/interfaces/library/src/driver/disk', 'packages/ordered/order/src/objects'],
+  [
+    'sources.ts',
+    'packages/interfaces/library/src/driver/disk',
+    'packages/ordered/order/src/objects'
+  ],
   ['timers.ts', 'packages/dht/objects/src/events', 'packages/ordered/order/src/objects'],
   ['watchers.ts', 'packages/dht/request-path/src', 'packages/ordered/order/src/origin']
 ] as const
@@ -37,7 +47,8 @@ export function checkLibrary(sources: readonly Source[]): Complaint[] {
     return imports.flatMap(({ specifier, line, isTypeOnly }) => {
       if (isTypeOnly || !isRelative(specifier)) return []
       const target = resolve(path, specifier)
-      if (levelOf(target) <= levelOf(path) || SHARED.includes(target.slice(LIBRARY.length))) return []
+      if (levelOf(target) <= levelOf(path) || SHARED.includes(target.slice(LIBRARY.length)))
+        return []
       const instead = 'move what both need to the lower folder, or pass it in'
       return [{ path, line, rule: RULE, found: `'${specifier}' is in a higher folder`, instead }]
     })
@@ -49,10 +60,14 @@ export function checkManual(documents: readonly string[], index: string): Compla
   const pages = documents.filter((path) => path.startsWith('docs/') && path !== 'docs/README.md')
   return pages.flatMap((path) => {
     const page = path.slice('docs/'.length)
-    const complain = (found: string, instead: string) => [{ path, line: 1, rule: RULE, found, instead }]
+    const complain = (found: string, instead: string) => [
+      { path, line: 1, rule: RULE, found, instead }
+    ]
     if (!MANUAL.includes(page.split('/')[0] ?? ''))
       return complain('is in no folder of the manual', `move it into one of ${MANUAL.join(', ')}`)
-    return index.includes(`](${page})`) ? [] : complain('is not in the index', 'list it in docs/README.md')
+    return index.includes(`](${page})`)
+      ? []
+      : complain('is not in the index', 'list it in docs/README.md')
   })
 }
 

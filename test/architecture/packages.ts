@@ -15,7 +15,12 @@ export interface Package {
 
 function inPackages(path: `${string}/${string}`, layer: number, pure: boolean): Package {
   const [, name] = path.split('/')
-  return { name: name === 'library' ? 'halley' : `@halley/${name}`, folder: `packages/${path}`, layer, pure }
+  return {
+    name: name === 'library' ? 'halley' : `@halley/${name}`,
+    folder: `packages/${path}`,
+    layer,
+    pure
+  }
 }
 
 /** The lowest layer first. */
@@ -95,7 +100,12 @@ export function resolve(from: string, specifier: string): string {
 }
 
 export function isRelative(specifier: string): boolean {
-  return specifier.startsWith('./') || specifier.startsWith('../') || specifier === '.' || specifier === '..'
+  return (
+    specifier.startsWith('./') ||
+    specifier.startsWith('../') ||
+    specifier === '.' ||
+    specifier === '..'
+  )
 }
 
 /** A place that breaks a rule. */

@@ -36,7 +36,11 @@ const PINNED: Readonly<Record<string, readonly string[]>> = {
     `${NETWORK}/cut-off.test.ts`
   ],
   'udx-native': [`${NETWORK}/udp-socket.test.ts`],
-  lmdb: [`${STORAGE}/lmdb-internals.test.ts`, `${STORAGE}/full.test.ts`, `${STORAGE}/exclusive.test.ts`],
+  lmdb: [
+    `${STORAGE}/lmdb-internals.test.ts`,
+    `${STORAGE}/full.test.ts`,
+    `${STORAGE}/exclusive.test.ts`
+  ],
   'web-streams-polyfill': ['sandbox/test/http.test.ts', 'sandbox/test/streams.test.ts'],
   'prom-client': ['packages/interfaces/gateway/test/health.test.ts']
 }

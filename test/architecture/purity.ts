@@ -61,7 +61,9 @@ const STARTERS = /^packages\/measuring\/simulator\/src\/(main\.ts|cli\/.*)$/
 const CODECS = /^packages\/(dht\/model\/src\/values|ordered\/class-model\/src\/indexes)\//
 
 export function checkPurity(sources: readonly Source[]): Complaint[] {
-  const held = sources.filter(({ home, isTest, path }) => home.pure && !isTest && !STARTERS.test(path))
+  const held = sources.filter(
+    ({ home, isTest, path }) => home.pure && !isTest && !STARTERS.test(path)
+  )
   return held.flatMap((source) => [...words(source), ...modules(source)])
 }
 
@@ -98,7 +100,8 @@ function modules({ path, imports }: Source): Complaint[] {
   return imports.flatMap(({ specifier, line, names }) => {
     if (!specifier.startsWith('node:')) return []
     const allowed = Object.hasOwn(MODULES, specifier) ? MODULES[specifier]! : []
-    if (allowed === 'all' || (names.length > 0 && names.every((name) => allowed.includes(name)))) return []
+    if (allowed === 'all' || (names.length > 0 && names.every((name) => allowed.includes(name))))
+      return []
     const what = allowed.length > 0 ? `take only { ${allowed.join(', ')} } from it` : EFFECT
     return [complain(path, line, `imports { ${names.join(', ')} } from '${specifier}'`, what)]
   })
@@ -109,7 +112,12 @@ function complain(path: string, line: number, found: string, instead: string): C
 }
 
 /** Folders that may read clocks. The servers use only the public API, which has no clock. */
-const FREE = new Set(['packages/dht/clock', 'packages/applications/servers', 'examples', 'benchmarks'])
+const FREE = new Set([
+  'packages/dht/clock',
+  'packages/applications/servers',
+  'examples',
+  'benchmarks'
+])
 const CLOCK = "use wallMs() for a time of day and steadyMs() for an interval, from '@halley/clock'"
 
 /** Only packages/dht/clock reads clocks. `new Date(ms)` does not read one. */

@@ -41,7 +41,12 @@ function programFiles(): string[] {
 export function shippedFiles(): string[] {
   const program = programFiles().filter((path) => !path.startsWith('benchmarks/'))
   const exampleHelpers = find('examples/test/!(*.test).ts')
-  return ['build.js', ...program, ...exampleHelpers, ...find('packages/tools/cli/template/**/*.test.ts')]
+  return [
+    'build.js',
+    ...program,
+    ...exampleHelpers,
+    ...find('packages/tools/cli/template/**/*.test.ts')
+  ]
 }
 
 /** The tests in `test/`, which belong to no package. */

@@ -27,7 +27,9 @@ describe('tokens', () => {
 
   it('are not found in comments, strings, templates and regular expressions', () => {
     assert.deepEqual(
-      words('/* Date */ a // Date\nb("Date", \'Date\', `Date ${c} Date ${`${d} Date`}`, /Date"/g) / e / f'),
+      words(
+        '/* Date */ a // Date\nb("Date", \'Date\', `Date ${c} Date ${`${d} Date`}`, /Date"/g) / e / f'
+      ),
       [...'abcdef']
     )
   })
@@ -56,7 +58,9 @@ describe('imports and exports', () => {
     assert.deepEqual(imports("import './a'"), ['./a: '])
     assert.deepEqual(imports("import b from './b'"), ['./b: default'])
     assert.deepEqual(imports("import type { C, D as E } from './c'"), ['./c: C D'])
-    assert.deepEqual(imports("import f, { type G, type as h, type } from './f'"), ['./f: G type type'])
+    assert.deepEqual(imports("import f, { type G, type as h, type } from './f'"), [
+      './f: G type type'
+    ])
     assert.deepEqual(imports("import * as i from './i'"), ['./i: *'])
     assert.deepEqual(imports("export { j, type K as L } from './j'\nexport * from './m'"), [
       './j: j K',
@@ -67,7 +71,10 @@ describe('imports and exports', () => {
       'r/s: *',
       't: *'
     ])
-    assert.deepEqual(imports("const n = await import('./n'); type O = import('./o').P"), ['./n: *', './o: *'])
+    assert.deepEqual(imports("const n = await import('./n'); type O = import('./o').P"), [
+      './n: *',
+      './o: *'
+    ])
   })
   it('are not found in similar code', () => {
     assert.deepEqual(
@@ -116,7 +123,9 @@ describe('layers', () => {
   it('imports of types count', () => {
     assert.equal(
       checkLayers(
-        readSources({ 'packages/dht/model/src/a.ts': "import type { A } from '@halley/request-path'" })
+        readSources({
+          'packages/dht/model/src/a.ts': "import type { A } from '@halley/request-path'"
+        })
       ).length,
       1
     )
@@ -229,7 +238,8 @@ describe('index.ts and unused exports', () => {
         export interface Told {}
         export const told: Told = {}`,
       'packages/dht/request-path/src/b.ts': "import { told, used } from './a.ts'",
-      'packages/dht/request-path/src/index.ts': "export { offered } from './a.ts'\nexport const ofBarrel = 1",
+      'packages/dht/request-path/src/index.ts':
+        "export { offered } from './a.ts'\nexport const ofBarrel = 1",
       'packages/dht/request-path/test/a.test.ts': "import { tested } from '../src/a.ts'",
       'packages/dht/request-path/src/all.ts': 'export const all = 1',
       'packages/dht/request-path/src/c.ts': "export * from './all.ts'"
@@ -261,7 +271,11 @@ describe('documents and dependencies', () => {
       checkComments('a.ts', text, ['packages/dht/objects/src/chains.ts']).map(
         ({ line, found }) => `${line} ${found}`
       ),
-      ['2 gone.ts does not exist', '3 node/chains.ts does not exist', '3 docs/gone.md does not exist']
+      [
+        '2 gone.ts does not exist',
+        '3 node/chains.ts does not exist',
+        '3 docs/gone.md does not exist'
+      ]
     )
   })
   it('a link has to lead to an existing document and heading', () => {
@@ -272,7 +286,9 @@ describe('documents and dependencies', () => {
     const text =
       '[a](a.md#CODE) [b](a.md#put-v1key-x) [c](../README.md)\n[d](a.md#gone) [e](gone.md) [f](https://a.org/#b)'
     assert.deepEqual(
-      checkLinks('docs/b.md', text, (path) => files[path]).map(({ line, found }) => `${line} ${found}`),
+      checkLinks('docs/b.md', text, (path) => files[path]).map(
+        ({ line, found }) => `${line} ${found}`
+      ),
       ['2 a.md#gone leads nowhere', '2 gone.md leads nowhere']
     )
   })
@@ -285,7 +301,10 @@ describe('documents and dependencies', () => {
       '# Dependencies\n\n- `lmdb`: the engine that keeps the bytes\n- `zod`: nice\n- `gone`: it was useful at one time\n'
     const found = checkReasons([manifest], list).map(({ found }) => found)
     assert.equal(found.length, 3)
-    assert.match(found.join(), /`zod` has no reason.*'mocha' has no line.*no package depends on 'gone'/)
+    assert.match(
+      found.join(),
+      /`zod` has no reason.*'mocha' has no line.*no package depends on 'gone'/
+    )
   })
   it('a package has to declare what it imports, and import what it declares', () => {
     const manifests = [
@@ -344,7 +363,13 @@ describe('the layout', () => {
     ])
   })
   it('refuses a loose page, and one that the index lacks', () => {
-    const pages = ['README.md', 'docs/README.md', 'docs/loose.md', 'docs/build/a.md', 'docs/build/b.md']
+    const pages = [
+      'README.md',
+      'docs/README.md',
+      'docs/loose.md',
+      'docs/build/a.md',
+      'docs/build/b.md'
+    ]
     assert.deepEqual(
       checkManual(pages, '- [A](build/a.md)').map(({ path, found }) => `${path} ${found}`),
       ['docs/loose.md is in no folder of the manual', 'docs/build/b.md is not in the index']

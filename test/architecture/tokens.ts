@@ -37,7 +37,8 @@ export function tokenize(text: string): Token[] {
 function toToken(kind: SyntaxKind, text: string, value: string, line: number): Token {
   if (kind === SyntaxKind.StringLiteral) return { kind: 'string', text: value, line }
   const isWord =
-    kind === SyntaxKind.Identifier || (kind >= SyntaxKind.FirstKeyword && kind <= SyntaxKind.LastKeyword)
+    kind === SyntaxKind.Identifier ||
+    (kind >= SyntaxKind.FirstKeyword && kind <= SyntaxKind.LastKeyword)
   return { kind: isWord ? 'word' : 'other', text, line }
 }
 

@@ -13,7 +13,8 @@ export function checkUnusedExports(
   const used = new Set<string>()
   for (const { path, imports } of [...sources, ...others]) {
     for (const { specifier, names } of imports)
-      for (const name of names) used.add(`${SUBPATHS.get(specifier) ?? fileOf(path, specifier)} ${name}`)
+      for (const name of names)
+        used.add(`${SUBPATHS.get(specifier) ?? fileOf(path, specifier)} ${name}`)
   }
   const candidates = sources.filter(
     ({ path, isTest }) => !isTest && path.includes('/src/') && !/(?:\/index|\.d)\.ts$/.test(path)
@@ -23,7 +24,9 @@ export function checkUnusedExports(
     .flatMap(({ path, exports, tokens }) =>
       exports
         .filter(({ name }) => !used.has(`${path} ${name}`))
-        .filter(({ name, isType }) => !isType || tokens.filter(({ text }) => text === name).length === 1)
+        .filter(
+          ({ name, isType }) => !isType || tokens.filter(({ text }) => text === name).length === 1
+        )
         .map(({ name, line }) => ({
           path,
           line,

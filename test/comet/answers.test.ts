@@ -92,7 +92,10 @@ describe('onGet answers', () => {
     assert.equal(await codeOf(answer('(() => { throw 5 })()')), 'HANDLER_THREW')
     assert.equal(await codeOf(answer('Promise.reject(new Error("no"))')), 'HANDLER_THREW')
     assert.equal(await codeOf(answer('new Promise(() => {})')), 'PROMISE_PENDING')
-    const key = await deploy(here, 'onGet () { throw Object.assign(new Error("m"), { code: "MINE" }) }')
+    const key = await deploy(
+      here,
+      'onGet () { throw Object.assign(new Error("m"), { code: "MINE" }) }'
+    )
     await assert.rejects(there.get(key), (error: Error & { details: Record<string, unknown> }) => {
       assert.match(error.message, /onGet threw .*m/)
       assert.deepEqual(
@@ -144,7 +147,9 @@ describe('onPut answers', () => {
 
   it('null refuses: nothing is stored, and the put fails with REFUSED', async () => {
     const key = 'refused'
-    const refusing = here.put(key, { code: 'export default { onPut () { local.x = 1; return null } }' })
+    const refusing = here.put(key, {
+      code: 'export default { onPut () { local.x = 1; return null } }'
+    })
     await assert.rejects(refusing, { code: 'REFUSED', details: { handler: 'onPut' } })
     assert.equal((await there.get(key)).found, false)
     assert.deepEqual(network.replicas(key), [])
@@ -182,7 +187,11 @@ describe('onUpdate answers', () => {
   })
 
   it('incoming is like any other object: it becomes the state, and the handlers stay', async () => {
-    for (const expression of ['return incoming', 'this.s = 9; return incoming', 'return { ...incoming }'])
+    for (const expression of [
+      'return incoming',
+      'this.s = 9; return incoming',
+      'return { ...incoming }'
+    ])
       assert.deepEqual(await after(expression), [1, { s: 2, active: true }], expression)
     for (const value of [5, 'text', true, [1], 7n, Uint8Array.of(1)])
       assert.equal(await codeOf(after('return incoming', value)), 'VALUE_INVALID')
@@ -198,8 +207,19 @@ describe('onUpdate answers', () => {
   })
 
   it('anything else fails the put with VALUE_INVALID, and the object stays as it was', async () => {
-    for (const expression of ['true', '0', '"x"', '[1]', '{ lacksS: true }', ...Object.values(NO_VALUES)])
-      assert.equal(await codeOf(after(`this.s = 9; return ${expression}`)), 'VALUE_INVALID', expression)
+    for (const expression of [
+      'true',
+      '0',
+      '"x"',
+      '[1]',
+      '{ lacksS: true }',
+      ...Object.values(NO_VALUES)
+    ])
+      assert.equal(
+        await codeOf(after(`this.s = 9; return ${expression}`)),
+        'VALUE_INVALID',
+        expression
+      )
     const key = await deploy(here, 's: 1, onUpdate () { this.s = 9; return 5 }')
     assert.equal(await codeOf(there.put(key, { value: 1, update: true })), 'VALUE_INVALID')
     assert.deepEqual((await there.get(key)).value, { s: 1 })

@@ -71,7 +71,9 @@ for (const [name, programs] of Object.entries({ unchanged: UNCHANGED, ported: PO
       const { neighbors } = (await up[0]!.get<Monitor>('monitor')).value!
       assert.equal(Object.keys(neighbors).length, 16)
       assert.deepEqual((await up[0]!.get('replication')).value, {})
-      const copies = network.replicas('replication').filter(({ node }) => up.some(({ id }) => id === node))
+      const copies = network
+        .replicas('replication')
+        .filter(({ node }) => up.some(({ id }) => id === node))
       assert.ok(copies.length >= 5, `${copies.length} copies`)
     })
   })

@@ -18,7 +18,10 @@ export function source(body: string): string {
 /** Puts an object with this body under a new key. */
 export async function deploy(node: TestNode, body: string, value?: object): Promise<string> {
   const key = newKey()
-  await node.put(key, { code: source(body), ...(value === undefined ? {} : { value: value as never }) })
+  await node.put(key, {
+    code: source(body),
+    ...(value === undefined ? {} : { value: value as never })
+  })
   return key
 }
 

@@ -65,7 +65,10 @@ describe('Comet, ASO Extension API: onPut(caller)', () => {
       value: { b: 2, onPut: 'data' }
     })
     const state = (await here.get(key)).value as Record<string, unknown>
-    assert.deepEqual([state.at, state.a, state.b, state.onPut, state.puts], [coordinator, 1, 2, 'data', 1])
+    assert.deepEqual(
+      [state.at, state.a, state.b, state.onPut, state.puts],
+      [coordinator, 1, 2, 'data', 1]
+    )
   })
 
   it('that fails leaves nothing at any node', async () => {
@@ -167,8 +170,15 @@ describe('Comet, ASO Extension API: onGet(caller), with the argument of a parame
       here,
       'onGet (caller) { local.runs = (local.runs ?? 0) + 1; return [caller, comet.getNodeID(), local.runs] }'
     )
-    const { value, coordinator } = await there.get(key, { payload: { a: 1n }, address: '192.0.2.7' })
-    assert.deepEqual(value, [{ id: there.id, address: '192.0.2.7', payload: { a: 1n } }, coordinator, 1])
+    const { value, coordinator } = await there.get(key, {
+      payload: { a: 1n },
+      address: '192.0.2.7'
+    })
+    assert.deepEqual(value, [
+      { id: there.id, address: '192.0.2.7', payload: { a: 1n } },
+      coordinator,
+      1
+    ])
     assert.deepEqual((await here.get(key)).value, [{ id: here.id }, coordinator, 2])
   })
 
@@ -229,7 +239,9 @@ describe('Halley: onDelete(caller), which Comet lacks', () => {
   })
 
   it('one veto of several versions keeps them all', async () => {
-    const key = await siblings((name) => `name: '${name}', onDelete () { return this.name === 'one' }`)
+    const key = await siblings(
+      (name) => `name: '${name}', onDelete () { return this.name === 'one' }`
+    )
     assert.equal(await codeOf(here.delete(key)), 'REFUSED')
     assert.equal((await here.get(key)).siblings?.length, 2)
   })

@@ -134,7 +134,9 @@ describe('promises that Comet’s public code does not keep', () => {
   it('an object without a timer is re-replicated: a home that was away has the copy that it missed', async () => {
     await using network = await createTestNetwork({ nodes: 6 })
     const [here] = two(network)
-    const { coordinator } = await here.put('k', { code: source('n: 1, onUpdate (n) { this.n = n }') })
+    const { coordinator } = await here.put('k', {
+      code: source('n: 1, onUpdate (n) { this.n = n }')
+    })
     await network.advance('10s')
     const home = network.nodes.find(({ id }) => id === coordinator) as TestNode
     const asked = network.nodes.find(({ id }) => id !== coordinator) as TestNode

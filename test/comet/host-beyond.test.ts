@@ -60,12 +60,17 @@ describe('Halley: what the host offers beyond Comet', () => {
       ['b']
     )
     assert.equal(
-      await codeOf(deploy(here, `onPut () { comet.setTimer('a', { every: 'soon' }) }, onTimer () {}`)),
+      await codeOf(
+        deploy(here, `onPut () { comet.setTimer('a', { every: 'soon' }) }, onTimer () {}`)
+      ),
       'DURATION_INVALID'
     )
     assert.equal(
       await codeOf(
-        deploy(here, `onPut () { comet.setTimer('a', { every: 1000, after: 5, at: 7 }) }, onTimer () {}`)
+        deploy(
+          here,
+          `onPut () { comet.setTimer('a', { every: 1000, after: 5, at: 7 }) }, onTimer () {}`
+        )
       ),
       'TIMER_INVALID'
     )
@@ -98,9 +103,11 @@ describe('Halley: what the host offers beyond Comet', () => {
     const says = (text: string, sequence: number, under = key) => ({
       text,
       sequence,
-      signature: sign(null, Buffer.from(JSON.stringify([under, sequence, text])), privateKey).toString(
-        'base64url'
-      )
+      signature: sign(
+        null,
+        Buffer.from(JSON.stringify([under, sequence, text])),
+        privateKey
+      ).toString('base64url')
     })
     await here.put(key, { value: says('one', 1), update: true })
     assert.equal(
@@ -148,7 +155,9 @@ describe('Halley: what the host offers beyond Comet', () => {
 
   it('the 65th action or call of an event is refused with ACTIONS_EXCEEDED', async () => {
     assert.deepEqual(
-      await onGet('let n = 0; try { for (;; n++) comet.log(n) } catch ({ code }) { return [n, code] }'),
+      await onGet(
+        'let n = 0; try { for (;; n++) comet.log(n) } catch ({ code }) { return [n, code] }'
+      ),
       [64, 'ACTIONS_EXCEEDED']
     )
   })

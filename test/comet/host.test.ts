@@ -19,7 +19,10 @@ after(() => network.close())
 async function deploySigned(body: string): Promise<string> {
   const key = newKey()
   const code = source(body)
-  assert.equal((await here.put(key, { code, signature: signCode(code, operator.privateKey) })).signed, true)
+  assert.equal(
+    (await here.put(key, { code, signature: signCode(code, operator.privateKey) })).signed,
+    true
+  )
   return key
 }
 
@@ -124,7 +127,10 @@ describe('Comet, ASO Extension API, DHT interaction', () => {
     assert.deepEqual(await told(signed, 'put', other, { n: 5 }), [null])
     assert.equal(await told(signed, 'put', other, { n: -1 }), 'REFUSED')
     assert.deepEqual(await told(signed, 'get', other), [[5, signed, null]])
-    assert.equal(((await told(signed, 'lookup', other)) as unknown[][])[0]?.length, network.nodes.length)
+    assert.equal(
+      ((await told(signed, 'lookup', other)) as unknown[][])[0]?.length,
+      network.nodes.length
+    )
     assert.equal(await told(signed, 'delete', other, 'no'), 'REFUSED')
     assert.deepEqual(await told(signed, 'delete', other, 'yes'), [true])
     assert.deepEqual(await told(signed, 'delete', other), [false])

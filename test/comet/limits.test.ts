@@ -70,7 +70,8 @@ describe('Comet, Local Restriction, runtime library: mathematics, texts and tabl
 describe('Comet, Local Restriction, CPU: 100K bytecode instructions per handler invocation', () => {
   it('counted exactly, and the same each time', async () => {
     const used = async () =>
-      (await gets('let sum = 0; for (let n = 0; n < 1000; n++) sum += n; return sum')).usage.instructions
+      (await gets('let sum = 0; for (let n = 0; n < 1000; n++) sum += n; return sum')).usage
+        .instructions
     const first = await used()
     assert.equal(await used(), first)
     assert.ok(first > 5_000 && first < 20_000, `${first}`)
@@ -125,13 +126,17 @@ describe('Comet, Local Restriction, memory: 100 KB per object', () => {
     const key = await deploy(here, 'text: "", onUpdate (more) { this.text += more }')
     let put = 0
     for (; put < 20; put++)
-      if ((await codeOf(there.put(key, { value: 'x'.repeat(10_000), update: true }))) !== 'ok') break
+      if ((await codeOf(there.put(key, { value: 'x'.repeat(10_000), update: true }))) !== 'ok')
+        break
     assert.ok(put >= 3 && put <= 10, `${put} puts of 10,000 letters`)
     assert.equal(((await here.get(key)).value as { text: string }).text.length, put * 10_000)
   })
 
   it('the stack is bounded', async () => {
-    assert.match(await codeOf(gets('const f = () => f() + 1; return f()')), /^(STACK|MEMORY)_EXCEEDED$/)
+    assert.match(
+      await codeOf(gets('const f = () => f() + 1; return f()')),
+      /^(STACK|MEMORY)_EXCEEDED$/
+    )
   })
 
   it('so are source and value of a put', async () => {
@@ -141,8 +146,14 @@ describe('Comet, Local Restriction, memory: 100 KB per object', () => {
     )
     const large = { code: 'export default {}', value: { text: 'x'.repeat(110_000) } }
     assert.equal(await codeOf(here.put('large', large)), 'VALUE_TOO_LARGE')
-    assert.equal(await codeOf(here.put('large', { value: 'x'.repeat(1_100_000) })), 'VALUE_TOO_LARGE')
-    assert.equal(await codeOf(there.get('large', { payload: 'x'.repeat(70_000) })), 'VALUE_TOO_LARGE')
+    assert.equal(
+      await codeOf(here.put('large', { value: 'x'.repeat(1_100_000) })),
+      'VALUE_TOO_LARGE'
+    )
+    assert.equal(
+      await codeOf(there.get('large', { payload: 'x'.repeat(70_000) })),
+      'VALUE_TOO_LARGE'
+    )
   })
 })
 
@@ -211,7 +222,9 @@ describe('Comet, Remote Restriction: the rate of messages is limited, to 20 oper
     const asked = answers.filter((answer) => answer === 'asked').length
     assert.ok(asked >= 3 && asked <= 5, `${asked} rounds of four nodes`)
     assert.ok(
-      answers.slice(asked).every((answer) => answer === 'OPERATIONS_EXCEEDED' || answer === undefined),
+      answers
+        .slice(asked)
+        .every((answer) => answer === 'OPERATIONS_EXCEEDED' || answer === undefined),
       String(answers)
     )
     await network.advance('11m')

@@ -74,6 +74,8 @@ describe('onMerge answers', () => {
   })
 
   it('what it leaves in local, and deleteSelf, are dropped', async () => {
-    assert.deepEqual(await merged('local.x = 1; comet.deleteSelf(); return { alive: true }'), { alive: true })
+    assert.deepEqual(await merged('local.x = 1; comet.deleteSelf(); return { alive: true }'), {
+      alive: true
+    })
   })
 })

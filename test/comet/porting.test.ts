@@ -16,7 +16,8 @@ test("Comet's three programs", async (t) => {
     JSON.stringify((await node.put(key, { code })).warnings ?? [])
 
   assert.equal(await put('counter', counter), '[]')
-  for (const count of [1, 2]) assert.deepEqual((await node.get('counter')).value, ['Hello world!', count])
+  for (const count of [1, 2])
+    assert.deepEqual((await node.get('counter')).value, ['Hello world!', count])
 
   assert.equal(await put('replication', replication), '[]')
   // Halley calls selectReplicas by itself. Under another name, only comet.put can make the copies.
@@ -30,14 +31,19 @@ test("Comet's three programs", async (t) => {
     assert.equal(network.replicas(key).length, 5, key)
     assert.equal((await node.inspect(key)).versions[0]!.timerFailures, undefined, key)
   }
-  const { neighbors } = (await node.get('monitor')).value as { neighbors: Record<string, unknown[]> }
+  const { neighbors } = (await node.get('monitor')).value as {
+    neighbors: Record<string, unknown[]>
+  }
   const [time, seen] = Object.entries(neighbors)[0]!
   assert.ok(Number(time) > begunAt && Number(time) < network.time, time)
   assert.equal(seen.length, 6)
 
   for (const [at, code] of [counter, replication, monitor].entries())
     assert.match(await put(`lua${at}`, code.replaceAll('this', 'self')), /write `this`/)
-  assert.match(await put('misnamed', monitor.replace('systemTime', 'getID')), /write comet\.getNodeID/)
+  assert.match(
+    await put('misnamed', monitor.replace('systemTime', 'getID')),
+    /write comet\.getNodeID/
+  )
 
   for (const [call, error] of [
     ['put(this)', /takes nodes/],
@@ -65,7 +71,9 @@ test('a workflow has systemTime, but does not list it among the members of comet
 test('the linter knows every member of comet', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   const node = network.nodes[0]!
-  await node.put('names', { code: 'export default { onGet: () => Object.getOwnPropertyNames(comet) }' })
+  await node.put('names', {
+    code: 'export default { onGet: () => Object.getOwnPropertyNames(comet) }'
+  })
   const members = ((await node.get('names')).value as string[]).map((name) => `comet.${name}`)
   assert.equal(
     (await node.put('all', { code: `export default { onGet: () => [${members}] }` })).warnings,

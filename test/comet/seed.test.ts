@@ -89,7 +89,8 @@ describe('Comet, ASO Example', () => {
         }
       }`
     })
-    for (const count of [1, 2]) assert.deepEqual((await there.get('greeting')).value, ['Hello world!', count])
+    for (const count of [1, 2])
+      assert.deepEqual((await there.get('greeting')).value, ['Hello world!', count])
     const { coordinator } = await there.get('greeting')
     network.nodes.find(({ id }) => id === coordinator)?.crash()
     const asked = network.nodes.find(({ id }) => id !== coordinator) as TestNode

@@ -81,8 +81,14 @@ describe('Comet, Application, application-specific DHT: selectReplicas(neighbors
   })
 
   it('fails if it changes this or a timer, or deletes the object, and none of it takes effect', async () => {
-    for (const change of ['this.n = 9', 'comet.setTimer("x", { every: "1m" })', 'comet.deleteSelf()']) {
-      await using network = await placed(`n: 1, selectReplicas (neighbors) { ${change}; return neighbors }`)
+    for (const change of [
+      'this.n = 9',
+      'comet.setTimer("x", { every: "1m" })',
+      'comet.deleteSelf()'
+    ]) {
+      await using network = await placed(
+        `n: 1, selectReplicas (neighbors) { ${change}; return neighbors }`
+      )
       const node = network.nodes[1] as TestNode
       assert.match(network.logs('k')[0]?.text ?? '', /^SELECTION_INVALID/, change)
       assert.deepEqual([(await node.get('k')).value, holders(network).length], [{ n: 1 }, 3])

@@ -10,7 +10,9 @@ describe('Comet, ASO Extension API: onTimer()', () => {
   it('an object that defines it and sets no timer is called every ten minutes, once for the object', async () => {
     await using network = await createTestNetwork({ nodes: 5 })
     const [here, there] = pair(network)
-    await here.put('k', { code: source('ticks: [], onTimer ({ name, on }) { this.ticks.push([name, on]) }') })
+    await here.put('k', {
+      code: source('ticks: [], onTimer ({ name, on }) { this.ticks.push([name, on]) }')
+    })
     await network.advance('31m')
     assert.deepEqual((await there.get('k')).value, { ticks: Array(3).fill(['tick', 'primary']) })
   })
@@ -47,7 +49,10 @@ describe('Comet, ASO Extension API: onTimer()', () => {
     const { at, sum } = (await asked.get('k')).value as { at: string[]; sum: number }
     assert.equal(at[0], coordinator)
     assert.ok(at.some((id) => id !== coordinator))
-    assert.ok(sum >= 8 && sum <= 10, `${sum} ticks in ten minutes, those that were missed among them`)
+    assert.ok(
+      sum >= 8 && sum <= 10,
+      `${sum} ticks in ten minutes, those that were missed among them`
+    )
   })
 
   it('a tick that fails leaves the object as it was, and the next one comes in its time', async () => {
@@ -71,7 +76,9 @@ describe('Comet, ASO Extension API: onTimer()', () => {
     await using network = await createTestNetwork({ nodes: 5 })
     const [here] = pair(network)
     await here.put('k', {
-      code: source(`n: 0, onPut () { comet.setTimer('once', { after: '1m' }) }, onTimer () { this.n++ }`)
+      code: source(
+        `n: 0, onPut () { comet.setTimer('once', { after: '1m' }) }, onTimer () { this.n++ }`
+      )
     })
     await network.advance('5m')
     assert.deepEqual(statesOf(network, 'k'), Array(3).fill([{ n: 1 }]))

@@ -8,7 +8,9 @@ import { Program } from '../support/program.ts'
 const NAMESPACE = [...(process.getuid?.() === 0 ? [] : ['--map-root-user']), '--net']
 const skip = whyNoNamespaces(...NAMESPACE) ?? false
 
-test('a lack of descriptors refuses clients and then peers, and ends no process', { skip }, async (t) => {
+test('a lack of descriptors refuses clients and then peers, and ends no process', {
+  skip
+}, async (t) => {
   const shell = 'ip link set lo up && ulimit -n 1024 && exec "$@"'
   const command = [process.execPath, join(import.meta.dirname, 'host.ts'), temporaryFolder(t)]
   const host = new Program('unshare', [...NAMESPACE, 'sh', '-c', shell, 'sh', ...command], {

@@ -61,7 +61,8 @@ await new Promise<void>((resolve) => {
     return rss()
   }
 })
-const remedyOf = (kind: string) => node.status().problems?.find((one) => one.kind === kind)?.remedy ?? ''
+const remedyOf = (kind: string) =>
+  node.status().problems?.find((one) => one.kind === kind)?.remedy ?? ''
 assert.match(remedyOf('sandbox-silent'), /ulimit/)
 
 release(10)

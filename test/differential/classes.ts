@@ -57,7 +57,13 @@ const some = <T>(prng: Prng, most: number, draw: (index: number) => T): T[] =>
 
 function anything(prng: Prng, depth = 0): unknown {
   if (prng.chance(0.02))
-    return prng.pick([new Date(Number.NaN), new Map([[1, undefined]]), [undefined], Number.NaN, '\ud800'])
+    return prng.pick([
+      new Date(Number.NaN),
+      new Map([[1, undefined]]),
+      [undefined],
+      Number.NaN,
+      '\ud800'
+    ])
   const draws = [
     () => text(prng),
     () => number(prng),
@@ -73,7 +79,10 @@ function anything(prng: Prng, depth = 0): unknown {
         new Date(-1)
       ]),
     () => new Set(some(prng, 3, () => anything(prng, depth + 1) ?? null)),
-    () => new Map(some(prng, 3, () => [anything(prng, depth + 1) ?? null, anything(prng, depth + 1) ?? 0])),
+    () =>
+      new Map(
+        some(prng, 3, () => [anything(prng, depth + 1) ?? null, anything(prng, depth + 1) ?? 0])
+      ),
     () => some(prng, 3, () => anything(prng, depth + 1) ?? null),
     () => Object.fromEntries(some(prng, 3, () => [text(prng), anything(prng, depth + 1)]))
   ]
@@ -99,9 +108,12 @@ const PARAMETERS: readonly Parameter[] = [
   },
   {
     declared: ': Map<string, number>',
-    accepts: (arg) => arg instanceof Map && [...arg].every(([key, item]) => isText(key) && isNumber(item)),
+    accepts: (arg) =>
+      arg instanceof Map && [...arg].every(([key, item]) => isText(key) && isNumber(item)),
     convert: (arg) =>
-      Array.isArray(arg) && arg.every((one) => Array.isArray(one) && one.length === 2) ? new Map(arg) : arg,
+      Array.isArray(arg) && arg.every((one) => Array.isArray(one) && one.length === 2)
+        ? new Map(arg)
+        : arg,
     draw: (prng) => new Map(some(prng, 3, () => [text(prng), number(prng)]))
   },
   { declared: ': unknown', draw: anything },
@@ -189,7 +201,9 @@ function written(prng: Prng, shape: Omit<Version, 'head' | 'members'>, upgrade: 
   const count = `this.${nameOf(fields.find(({ kind }) => kind === 'number')!)}`
   const members = [
     isOrdered ? '' : 'static ordered = false',
-    ...fields.map((field) => `${nameOf(field)}${field.kind === 'any' ? '?: any' : ''} = ${field.initial};`),
+    ...fields.map(
+      (field) => `${nameOf(field)}${field.kind === 'any' ? '?: any' : ''} = ${field.initial};`
+    ),
     upgrade && `onUpgrade(previous) { ${upgrade} }`,
     `dump() { return { ${fields.map((field) => `${field.base}: this.${nameOf(field)}`).join(', ')}, own: Object.keys(this).sort() } }`,
     `get #total() { return ${count} }`,
@@ -208,7 +222,11 @@ class Method {
   readonly #parameters: readonly Parameter[]
   readonly #isAsync: boolean
 
-  constructor(prng: Prng, shape: Pick<Version, 'isOrdered' | 'fields'>, parameters: readonly Parameter[]) {
+  constructor(
+    prng: Prng,
+    shape: Pick<Version, 'isOrdered' | 'fields'>,
+    parameters: readonly Parameter[]
+  ) {
     this.#prng = prng
     this.#shape = shape
     this.#parameters = parameters
@@ -217,7 +235,11 @@ class Method {
 
   text(name: string): string {
     const parameters = this.#parameters.map(({ declared }, at) => `p${at}${declared}`).join(', ')
-    const statements = ['$STEP', ...some(this.#prng, 4, () => '$STEP'), this.#prng.pick(['', 'return $ANY'])]
+    const statements = [
+      '$STEP',
+      ...some(this.#prng, 4, () => '$STEP'),
+      this.#prng.pick(['', 'return $ANY'])
+    ]
     const body = statements.map((statement) => `  ${this.#expand(statement, 0)};\n`).join('')
     return `${this.#isAsync ? 'async ' : ''}${name}(${parameters}) {\n  const draft = { a: 0, list: [] };\n${body}}`
   }
@@ -232,9 +254,13 @@ class Method {
 
   #choices(word: string): readonly string[] {
     const given = (declared?: string) =>
-      this.#parameters.flatMap((one, at) => ((declared ?? one.declared) === one.declared ? `p${at}` : []))
+      this.#parameters.flatMap((one, at) =>
+        (declared ?? one.declared) === one.declared ? `p${at}` : []
+      )
     const fields = (kind: Field['kind']) =>
-      this.#shape.fields.filter((field) => field.kind === kind).map((field) => `this.${nameOf(field)}`)
+      this.#shape.fields
+        .filter((field) => field.kind === kind)
+        .map((field) => `this.${nameOf(field)}`)
     switch (word) {
       case 'COUNT':
         return fields('number')
@@ -257,18 +283,40 @@ class Method {
       case 'TEXT':
         return TEXTUAL
       case 'TEST':
-        return [...TESTS, ...given().flatMap((name) => [`${name} === undefined`, `${name} === null`])]
+        return [
+          ...TESTS,
+          ...given().flatMap((name) => [`${name} === undefined`, `${name} === null`])
+        ]
       case 'ANY':
         return this.#prng.chance(0.04) ? ODD : [...ANY, ...given(), ...given(), ...given()]
       default:
-        return [...STEPS, ...(this.#shape.isOrdered ? EFFECTS : []), ...(this.#isAsync ? AWAITS : [])]
+        return [
+          ...STEPS,
+          ...(this.#shape.isOrdered ? EFFECTS : []),
+          ...(this.#isAsync ? AWAITS : [])
+        ]
     }
   }
 }
 
 const NUMERIC = [
-  ...['1', '3', '0.1', '$COUNT', '$LIST.length', '++calls', 'draft.a', 'Object.keys($RECORD).length'],
-  ...['($NUMBER + $NUMBER)', '($NUMBER * -1)', '($NUMBER % 3)', '($NUMBER | 0)', 'Math.round($NUMBER / 2)'],
+  ...[
+    '1',
+    '3',
+    '0.1',
+    '$COUNT',
+    '$LIST.length',
+    '++calls',
+    'draft.a',
+    'Object.keys($RECORD).length'
+  ],
+  ...[
+    '($NUMBER + $NUMBER)',
+    '($NUMBER * -1)',
+    '($NUMBER % 3)',
+    '($NUMBER | 0)',
+    'Math.round($NUMBER / 2)'
+  ],
   ...['$TEXT.length', 'this.#total', 'this.scaled($NUMBER)', '$LIST.indexOf($ANY)'],
   ...['$MAP.size', '$SET.size', '$DATE.getUTCMilliseconds()']
 ]
@@ -290,8 +338,19 @@ const TEXTUAL = [
 ]
 
 const TESTS = [
-  ...['$COUNT > 2', '$LIST.length > 2', '$KEY in $RECORD', '$SLOT === undefined', '$SLOT === $LIST[0]'],
-  ...['$NUMBER < $NUMBER', '$SLOT instanceof Point', 'Object.is($COUNT, -0)', 'Array.isArray($ANY)'],
+  ...[
+    '$COUNT > 2',
+    '$LIST.length > 2',
+    '$KEY in $RECORD',
+    '$SLOT === undefined',
+    '$SLOT === $LIST[0]'
+  ],
+  ...[
+    '$NUMBER < $NUMBER',
+    '$SLOT instanceof Point',
+    'Object.is($COUNT, -0)',
+    'Array.isArray($ANY)'
+  ],
   ...['$MAP.has($KEY)', '$SET.has($ANY)', '$SLOT instanceof Map', '$DATE < $DATE']
 ]
 
@@ -367,7 +426,13 @@ const STEPS = [
     '$SET = new Set([...$SET].reverse())',
     '$DATE.setTime($NUMBER)'
   ],
-  ...['$COUNT += $NUMBER', '$COUNT = $NUMBER', '$SLOT = $ANY', '$SLOT = $LIST.shift()', '$SLOT ??= $ANY'],
+  ...[
+    '$COUNT += $NUMBER',
+    '$COUNT = $NUMBER',
+    '$SLOT = $ANY',
+    '$SLOT = $LIST.shift()',
+    '$SLOT ??= $ANY'
+  ],
   ...[
     '$LIST.push(($ANY) ?? null)',
     '$LIST.push($ANY)',
@@ -402,7 +467,11 @@ const STEPS = [
   '[1, 2].forEach(async () => { await null; $COUNT++; await this.#check($TEST) })'
 ]
 
-const AWAITS = ['await this.#check($TEST)', 'await Promise.allSettled([this.#check($TEST)])', 'await null']
+const AWAITS = [
+  'await this.#check($TEST)',
+  'await Promise.allSettled([this.#check($TEST)])',
+  'await null'
+]
 
 const EFFECTS = [
   ...['comet.send("sink/one").take($ANY, $ANY)', 'comet.send("sink/one").take(draft); draft.a++'],

@@ -43,9 +43,12 @@ export function copyOf(value: unknown, use: Use, depth = 0): unknown {
   if (depth >= 64) return refuse()
   const items = (list: Iterable<unknown>) => copyOf([...list], use, depth) as unknown[]
   if (value instanceof Set) return new Set(items(value))
-  if (value instanceof Map) return new Map(Array.from(value, (entry) => items(entry) as [unknown, unknown]))
+  if (value instanceof Map)
+    return new Map(Array.from(value, (entry) => items(entry) as [unknown, unknown]))
   if (Array.isArray(value))
-    return Array.from(value, (item) => (item === undefined ? refuse() : copyOf(item, use, depth + 1)))
+    return Array.from(value, (item) =>
+      item === undefined ? refuse() : copyOf(item, use, depth + 1)
+    )
   const kind = Object.getPrototypeOf(value)?.constructor.name ?? 'Object'
   if (kind === 'URL' && use === 'made') return String(value)
   if (kind !== 'Object' && (use === 'given' || !CONVERTED.includes(kind))) return refuse()

@@ -11,7 +11,8 @@ const { values } = parseArgs({
   options: { seed: { type: 'string' }, seeds: { type: 'string' }, workflows: { type: 'boolean' } }
 })
 const [first, count] = [Number(values.seed ?? 0), Number(values.seeds ?? (values.seed ? 1 : 100))]
-if (![first, count].every(Number.isSafeInteger)) throw new RangeError('--seed and --seeds take whole numbers')
+if (![first, count].every(Number.isSafeInteger))
+  throw new RangeError('--seed and --seeds take whole numbers')
 
 let failures = 0
 for (let seed = first; seed < first + count; seed++)

@@ -9,6 +9,7 @@ for (const seed of [2, 3, 4, 5])
 
 test('Halley and Node.js agree with 30 seeds, which need each of the excuses [release]', async () => {
   const needed = new Set<string>()
-  for (let seed = 2; seed < 32; seed++) for (const difference of await compare(seed)) needed.add(difference)
+  for (let seed = 2; seed < 32; seed++)
+    for (const difference of await compare(seed)) needed.add(difference)
   assert.deepEqual([...needed].sort(), DIFFERENCES.toSorted())
 })

@@ -8,7 +8,9 @@ import { copyOf, type Difference, Refused, type Use } from './differences.ts'
 
 /** What a call lets others see. */
 export interface Seen {
-  readonly outcome: { readonly value: unknown } | { readonly code: string; readonly message?: string }
+  readonly outcome:
+    | { readonly value: unknown }
+    | { readonly code: string; readonly message?: string }
   readonly logs: readonly string[]
   readonly messages: readonly unknown[]
   readonly webhooks: readonly unknown[]
@@ -60,13 +62,20 @@ export class Reference {
     this.#instance = this.#create()
   }
 
-  async call(method: string, args: readonly unknown[], parameters: readonly Parameter[]): Promise<Seen> {
+  async call(
+    method: string,
+    args: readonly unknown[],
+    parameters: readonly Parameter[]
+  ): Promise<Seen> {
     const effects: Effects = { logs: [], messages: [], webhooks: [] }
     this.#effects = effects
     const [before, rows] = [copyOf(this.#state(), 'made') as State, new Map(this.#rows)]
     try {
       const result = await this.#run(method, this.#checked(args, parameters))
-      const [state, value] = [this.#copy(this.#state(), 'made') as State, this.#copy(result, 'made')]
+      const [state, value] = [
+        this.#copy(this.#state(), 'made') as State,
+        this.#copy(result, 'made')
+      ]
       if (this.#loaded.Class.resetModule()) {
         this.excused.add('module')
         throw new Refused('VALUE_INVALID')
@@ -74,7 +83,8 @@ export class Reference {
       this.#write(state)
       if (value === undefined) this.excused.add('result')
       const { logs, messages, webhooks } = effects
-      this.#exists ||= shown([state, this.#rows, messages, webhooks]) !== shown([before, rows, [], []])
+      this.#exists ||=
+        shown([state, this.#rows, messages, webhooks]) !== shown([before, rows, [], []])
       return { outcome: { value: value ?? null }, logs, messages, webhooks }
     } catch (error) {
       if (shown(this.#state()) !== shown(before)) this.excused.add('transaction')
@@ -191,7 +201,11 @@ export class Reference {
   }
 
   #state(): State {
-    return { ...this.#leftover, ...this.#instance, ...this.#loaded.Class.readPrivates(this.#instance) }
+    return {
+      ...this.#leftover,
+      ...this.#instance,
+      ...this.#loaded.Class.readPrivates(this.#instance)
+    }
   }
 
   #write(state: State): void {
@@ -211,8 +225,14 @@ export class Reference {
         static writePrivates(it, state) { ${privates.map((name) => `it.${name} = state['${name}']`).join(';')} }
         static resetModule() { const hadChanged = calls > 0; calls = 0; return hadChanged }
       }`)
-    const log = (...parts: string[]) => this.#effects.end ?? this.#effects.logs.push(parts.join(' '))
-    const load = new Function('comet', 'Refusal', 'console', `'use strict'; ${source}; return Generated`)
+    const log = (...parts: string[]) =>
+      this.#effects.end ?? this.#effects.logs.push(parts.join(' '))
+    const load = new Function(
+      'comet',
+      'Refusal',
+      'console',
+      `'use strict'; ${source}; return Generated`
+    )
     return { version, Class: load(this.#comet(), Refusal, { log }) }
   }
 
@@ -228,7 +248,9 @@ export class Reference {
     }
     const take = (...args: unknown[]) => {
       const copies = args.map(sent)
-      this.#effects.messages.push([0, 1].map((at) => (copies[at] === undefined ? 'none' : copies[at])))
+      this.#effects.messages.push(
+        [0, 1].map((at) => (copies[at] === undefined ? 'none' : copies[at]))
+      )
     }
     return {
       send: () => ({ take }),

@@ -98,7 +98,9 @@ export async function compare(seed: number): Promise<ReadonlySet<Difference>> {
       { outcome, logs: lines, messages, webhooks: webhooks.splice(0).map(shown).sort() },
       {
         ...expected,
-        webhooks: expected.webhooks.map((body) => shown(fromJson(toPlainJson(body as Value)))).sort()
+        webhooks: expected.webhooks
+          .map((body) => shown(fromJson(toPlainJson(body as Value))))
+          .sort()
       }
     )
   }

@@ -30,7 +30,9 @@ export async function restoreLive(cluster: Cluster, isOrdered: boolean): Promise
     cluster.http(cluster.names[0] as string) as string,
     ...(isOrdered ? ['--ordered'] : [])
   ]
-  const backup = (await cluster.command('set', key, 'saved', ...where)) ? await backUp(cluster) : undefined
+  const backup = (await cluster.command('set', key, 'saved', ...where))
+    ? await backUp(cluster)
+    : undefined
   if (backup === undefined || !(await cluster.command('set', key, 'overwritten', ...where))) return
   if (!(await cluster.command('restore', backup.folder, key, ...where))) return
   const { out, err } = await cluster.processes.run('get', key, ...where)

@@ -15,7 +15,12 @@ class Written {
   }
 
   put(tags: string[], more: Partial<Call> = {}): Call {
-    return this.#add({ op: 'put', tags, answer: { ok: true, versions: [`v-${tags.at(-1)}`] }, ...more })
+    return this.#add({
+      op: 'put',
+      tags,
+      answer: { ok: true, versions: [`v-${tags.at(-1)}`] },
+      ...more
+    })
   }
 
   get(shown: string[][], more: Partial<Call> = {}): Call {
@@ -148,7 +153,13 @@ test('a superseded version must not appear beside the write that superseded it',
 })
 
 test('a get must not claim one value for siblings of which one was put with a context', () => {
-  const read = ({ withContext, hasValue }: { withContext: boolean; hasValue: boolean }): string[] => {
+  const read = ({
+    withContext,
+    hasValue
+  }: {
+    withContext: boolean
+    hasValue: boolean
+  }): string[] => {
     const written = new Written('register-1')
     const basis = written.get([], { answer: { ok: true, context: 'empty', shown: [] } }).id
     written.put(['a'])
@@ -171,7 +182,9 @@ test('a read must not miss an acknowledged write while there are no faults', () 
     written.get([['a']])
     return written.ends([['a'], ['b']], undefined, { calm })
   }
-  assert.deepEqual(read([[0, 1_000]]), ['fresh: call 2 is not shown b, acknowledged before by call 1'])
+  assert.deepEqual(read([[0, 1_000]]), [
+    'fresh: call 2 is not shown b, acknowledged before by call 1'
+  ])
   assert.deepEqual(read([]), [])
 })
 

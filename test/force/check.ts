@@ -56,7 +56,9 @@ const genuine: Checker = ({ key, calls, lastLook }) => {
     shownTo(call)
       .flatMap(({ tags }) => tags)
       .filter((tag) => (writtenAt.get(tag) ?? Number.POSITIVE_INFINITY) > call.endedAt)
-      .map((tag) => violation('genuine', key, `call ${call.id} is shown ${tag}, which no client had written`))
+      .map((tag) =>
+        violation('genuine', key, `call ${call.id} is shown ${tag}, which no client had written`)
+      )
   )
 }
 
@@ -76,8 +78,16 @@ const agreed: Checker = ({ key, lastLook }) => {
   }
   const failed = lastLook.some(({ answer }) => answer?.ok !== true)
   if (!failed && answers.size <= 1) return []
-  const told = [...answers].map(([said, nodes]) => `${nodes.trim()}: ${said || 'no object'}`).join('; ')
-  return [violation('agreed', key, failed ? `not every node answers: ${told}` : `the nodes differ: ${told}`)]
+  const told = [...answers]
+    .map(([said, nodes]) => `${nodes.trim()}: ${said || 'no object'}`)
+    .join('; ')
+  return [
+    violation(
+      'agreed',
+      key,
+      failed ? `not every node answers: ${told}` : `the nodes differ: ${told}`
+    )
+  ]
 }
 
 // No write is lost that was acknowledged, or returned by a get. At the end, it can be read, or a later write has superseded it. That later
@@ -88,7 +98,8 @@ const kept: Checker = (story) => {
   const final = new Set(lastLook.flatMap(shownTo).flatMap(({ tags }) => tags))
   const shown = new Map<string, number>()
   for (const call of calls)
-    for (const { tags } of shownTo(call)) for (const tag of tags) if (!shown.has(tag)) shown.set(tag, call.id)
+    for (const { tags } of shownTo(call))
+      for (const tag of tags) if (!shown.has(tag)) shown.set(tag, call.id)
   const safe = safeTags(story, final)
   const violations: Violation[] = []
   for (const write of calls.toSorted((a, b) => b.startedAt - a.startedAt)) {
@@ -112,7 +123,8 @@ const causal: Checker = (story) => {
   for (const by of calls) {
     const tag = tagOf(by)
     const versions = namedBy(story, by)
-    if (by.op === 'put' && tag !== undefined && versions.size > 0) replaced.set(tag, { by, versions })
+    if (by.op === 'put' && tag !== undefined && versions.size > 0)
+      replaced.set(tag, { by, versions })
   }
   return [...calls, ...lastLook].flatMap((call) => {
     const shown = shownTo(call)
@@ -176,9 +188,14 @@ const conflicts: Checker = ({ key, calls, lastLook, byId }) => {
   }
   const withContext = new Set(calls.filter(hasContext).map(tagOf))
   return [...calls, ...lastLook].flatMap(({ id, answer }) => {
-    if (answer?.ok !== true || !('shown' in answer) || !answer.hasValue || answer.shown.length < 2) return []
+    if (answer?.ok !== true || !('shown' in answer) || !answer.hasValue || answer.shown.length < 2)
+      return []
     if (!answer.shown.some((one) => withContext.has(tagOf(one)))) return []
-    return violation('conflicts', key, `call ${id} is shown one value for ${versionsOf(answer.shown)}`)
+    return violation(
+      'conflicts',
+      key,
+      `call ${id} is shown one value for ${versionsOf(answer.shown)}`
+    )
   })
 }
 
@@ -204,7 +221,10 @@ function namedBy({ byId }: Story, { basis }: Call): Set<string> {
 }
 
 /** The tags that can be read at the end, and those that a delete or a put with a safe tag may have superseded. */
-function safeTags({ key, calls, byId }: Story, final: ReadonlySet<string>): Set<string | undefined> {
+function safeTags(
+  { key, calls, byId }: Story,
+  final: ReadonlySet<string>
+): Set<string | undefined> {
   const safe = new Set<string | undefined>(final)
   if (usageOf(key) === 'set') return safe
   const puts = calls.filter(({ op }) => op === 'put')
@@ -215,7 +235,8 @@ function safeTags({ key, calls, byId }: Story, final: ReadonlySet<string>): Set<
       return
     }
     const source = byId.get(by.basis)
-    for (const { tags } of source === undefined ? [] : shownTo(source)) for (const tag of tags) safe.add(tag)
+    for (const { tags } of source === undefined ? [] : shownTo(source))
+      for (const tag of tags) safe.add(tag)
   }
   for (const call of calls) if (call.op === 'delete') supersede(call)
   const byTag = new Map(puts.map((put) => [tagOf(put), put]))

@@ -43,7 +43,9 @@ export class Journal {
   }
 }
 
-type Asked = Pick<Call, 'client' | 'node' | 'op' | 'key' | 'tags'> & { readonly basis?: Call | undefined }
+type Asked = Pick<Call, 'client' | 'node' | 'op' | 'key' | 'tags'> & {
+  readonly basis?: Call | undefined
+}
 
 /** Runs one client until `until` returns true. */
 export async function work(
@@ -91,7 +93,11 @@ export async function work(
   }
 }
 
-async function answerTo(http: string, { op, key, tags, basis }: Asked, patienceMs: number): Promise<Answer> {
+async function answerTo(
+  http: string,
+  { op, key, tags, basis }: Asked,
+  patienceMs: number
+): Promise<Answer> {
   const context = basis?.answer?.ok === true ? basis.answer.context : undefined
   const answer = await fetch(`${http}/v1/objects/${key}`, {
     method: op.toUpperCase(),
@@ -107,7 +113,8 @@ async function answerTo(http: string, { op, key, tags, basis }: Asked, patienceM
   const carried = told === undefined ? {} : { context: told }
   if (op === 'get' && body.error?.code === 'NOT_FOUND') return { ok: true, ...carried, shown: [] }
   // A conflict comes with an error, but also with all versions and their context.
-  if (body.error !== undefined && body.siblings === undefined) return { ok: false, code: body.error.code }
+  if (body.error !== undefined && body.siblings === undefined)
+    return { ok: false, code: body.error.code }
   if (op !== 'get') return { ok: true, ...carried, versions: body.versions ?? [] }
   const shown = body.siblings ?? [{ version: body.version as string, value: body.value as Value }]
   return {

@@ -155,7 +155,9 @@ export class Cluster {
     delete member.up
     const code = await this.processes.stop(up)
     if (code !== 0)
-      this.faults.push(`${name} was stopped, and ended with ${code}; its last words: ${member.said}`)
+      this.faults.push(
+        `${name} was stopped, and ended with ${code}; its last words: ${member.said}`
+      )
   }
 
   /** Kills a node and removes its data folder with its identity. The next node of this name is a new one. Returns the id of the old one. */
@@ -242,7 +244,9 @@ export class Cluster {
 
   async #whyNoStop(name: string): Promise<string[]> {
     try {
-      const answer = await fetch(`${this.http(name)}/v1/health`, { signal: AbortSignal.timeout(ANSWER_MS) })
+      const answer = await fetch(`${this.http(name)}/v1/health`, {
+        signal: AbortSignal.timeout(ANSWER_MS)
+      })
       const { beforeStop } = (await answer.json()) as { beforeStop?: string[] }
       return (beforeStop ?? [`status ${answer.status}`]).map((reason) => `${name}: ${reason}`)
     } catch (error) {
@@ -253,7 +257,9 @@ export class Cluster {
   /** Checks that no node knows the real address of another one, because it could then bypass the proxies. */
   async checkProxies(): Promise<void> {
     for (const name of this.names) {
-      const answer = await fetch(`${this.http(name)}/v1/peers`, { signal: AbortSignal.timeout(ANSWER_MS) })
+      const answer = await fetch(`${this.http(name)}/v1/peers`, {
+        signal: AbortSignal.timeout(ANSWER_MS)
+      })
       if ((await answer.text()).includes(`/${HOST}/`))
         this.faults.push(`${name} knows an address that bypasses the proxies`)
     }

@@ -28,7 +28,9 @@ async function ring(name: string): Promise<Ring> {
 }
 
 async function membersAt({ http }: Started): Promise<number> {
-  const { members } = (await (await fetch(`${http}/v1/ring`)).json()) as { members: readonly object[] }
+  const { members } = (await (await fetch(`${http}/v1/ring`)).json()) as {
+    members: readonly object[]
+  }
   return members.length
 }
 

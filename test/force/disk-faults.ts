@@ -1,6 +1,15 @@
 // Injects disk faults into real nodes: full disks, damaged data files and older copies.
 import { execFileSync } from 'node:child_process'
-import { closeSync, fstatSync, openSync, readSync, rmSync, statSync, truncateSync, writeSync } from 'node:fs'
+import {
+  closeSync,
+  fstatSync,
+  openSync,
+  readSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeSync
+} from 'node:fs'
 import { join } from 'node:path'
 import type { Prng } from '@halley/model'
 
@@ -67,7 +76,9 @@ export function damageFile(folder: string, prng: Prng, how: Damage = prng.pick(D
     // Many pages are free although they have contents. A third of them is damaged, so that some pages in use are among them.
     const struck = Array.from({ length: Math.ceil(found.length / 3) }, () => prng.pick(found))
     for (const page of struck) {
-      const bytes = Uint8Array.from({ length: how === 'bytes' ? 16 : PAGE_BYTES }, () => prng.below(256))
+      const bytes = Uint8Array.from({ length: how === 'bytes' ? 16 : PAGE_BYTES }, () =>
+        prng.below(256)
+      )
       // Values are in the second half of a page.
       const at = how === 'bytes' ? 2048 + prng.below(2000) : 0
       writeSync(descriptor, bytes, 0, bytes.length, page * PAGE_BYTES + at)

@@ -119,7 +119,11 @@ const clock: Fault = {
     const heal = async (): Promise<void> => {
       for (const [name] of wrong) cluster.setClock(name, 0)
     }
-    return { what: wrong.map(([name, seconds]) => `${name} is ${seconds} s ahead`).join(', '), out: [], heal }
+    return {
+      what: wrong.map(([name, seconds]) => `${name} is ${seconds} s ahead`).join(', '),
+      out: [],
+      heal
+    }
   }
 }
 
@@ -132,7 +136,9 @@ const oneWay: Fault = {
     const to = others(cluster.names, from)
     const isOutward = prng.chance(0.5)
     const set = (cut: boolean): Promise<void> =>
-      isOutward ? cluster.proxies.weather(from, to, { cut }) : cluster.proxies.weather(to, from, { cut })
+      isOutward
+        ? cluster.proxies.weather(from, to, { cut })
+        : cluster.proxies.weather(to, from, { cut })
     await set(true)
     return {
       what: isOutward ? `${from} is not heard` : `${from} does not hear`,
@@ -169,7 +175,10 @@ const reset: Fault = {
   max: 2_000,
   async strike(cluster, prng) {
     const few = some(1, cluster.names, prng)
-    const resetting = setInterval(() => void cluster.proxies.break(few, others(cluster.names, few)), 250)
+    const resetting = setInterval(
+      () => void cluster.proxies.break(few, others(cluster.names, few)),
+      250
+    )
     const heal = async (): Promise<void> => clearInterval(resetting)
     return { what: `all connections of ${few} are reset, again and again`, out: few, heal }
   }
@@ -290,7 +299,11 @@ export function replacementOf(chosen?: string): Fault {
         await cluster.forget(id)
         await cluster.up(name)
       }
-      return { what: `${name} is lost with its disk, and a new node replaces it`, out: [name], heal }
+      return {
+        what: `${name} is lost with its disk, and a new node replaces it`,
+        out: [name],
+        heal
+      }
     }
   }
 }
@@ -359,11 +372,16 @@ const olderCopy: Fault = {
       await cluster.kill(name)
       copyFolder(copy, folder)
       // A log that began after the copy does not belong to it. The node would refuse to start, and ask for this.
-      if (!existsSync(join(copy, 'halley.log'))) await rm(join(folder, 'halley.log'), { force: true })
+      if (!existsSync(join(copy, 'halley.log')))
+        await rm(join(folder, 'halley.log'), { force: true })
       await rm(copy, { recursive: true })
       await cluster.up(name)
     }
-    return { what: `${name} restarts with an older copy written over its folder`, out: [name], heal }
+    return {
+      what: `${name} restarts with an older copy written over its folder`,
+      out: [name],
+      heal
+    }
   }
 }
 

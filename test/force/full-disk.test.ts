@@ -24,9 +24,14 @@ before(async () => {
 
 after(() => processes.close())
 
-test('a node with a full disk keeps serving, and recovers when there is room', { skip }, async () => {
+test('a node with a full disk keeps serving, and recovers when there is room', {
+  skip
+}, async () => {
   const small = await startOnSmallDisk('small')
-  const others = [await processes.start('a', small.addresses), await processes.start('b', small.addresses)]
+  const others = [
+    await processes.start('a', small.addresses),
+    await processes.start('b', small.addresses)
+  ]
   const [a, b] = others as [Started, Started]
   // This path leads into the file system of the other namespace.
   const ballast = join(`/proc/${small.process.pid}/root`, processes.folderOf('small'), 'ballast')
@@ -37,7 +42,9 @@ test('a node with a full disk keeps serving, and recovers when there is room', {
   const late = await putAll(a, 'late', 60)
   assert.ok((await recordsOf(small)) < early.length + late.length, 'the small disk was full')
   const throughFull = await putAll(small, 'through', 5)
-  const { beforeStop } = (await (await fetch(`${small.http}/v1/health`)).json()) as { beforeStop: string[] }
+  const { beforeStop } = (await (await fetch(`${small.http}/v1/health`)).json()) as {
+    beforeStop: string[]
+  }
   assert.match(beforeStop.join('; '), /the disk refuses writes/, 'no other node may be stopped now')
   assert.equal((await fetch(`${small.http}/readyz`)).status, 503)
   for (const other of others) {
@@ -76,15 +83,21 @@ test('rows that have filled all disks can be read and deleted, and then writes r
   skip
 }, async () => {
   const first = await startOnSmallDisk('first')
-  const others = await Promise.all(['second', 'third'].map((name) => startOnSmallDisk(name, first.addresses)))
+  const others = await Promise.all(
+    ['second', 'third'].map((name) => startOnSmallDisk(name, first.addresses))
+  )
   const nodes = [first, ...others]
   await acquainted(nodes)
   const code = await classCode(BOOK)
-  await eventually(async () => assert.ifError((await ask(first, 'PUT', 'classes/book', { code })).error))
+  await eventually(async () =>
+    assert.ifError((await ask(first, 'PUT', 'classes/book', { code })).error)
+  )
   for (const node of nodes) await eventually(() => assertMayStop(node))
   const call = (node: Started, path: string) => ask(node, 'POST', `classes/book/${path}`, [])
   const refusals = async () =>
-    (await Promise.all(nodes.map((node) => counter(node, 'stores_refused')))).reduce((a, b) => a + b)
+    (await Promise.all(nodes.map((node) => counter(node, 'stores_refused')))).reduce(
+      (a, b) => a + b
+    )
 
   // The second time shows that the deletion has freed the disks, and not only their reserve.
   for (const book of ['large', 'next']) {
@@ -147,7 +160,8 @@ test('timers that fail while the disk is full run once when both are fixed', { s
     }
   }
   await deploy("throw new Error('no bell')")
-  for (const name of names) assert.ifError((await ask(node, 'POST', `classes/${name}/a/set`, [])).error)
+  for (const name of names)
+    assert.ifError((await ask(node, 'POST', `classes/${name}/a/set`, [])).error)
   writeUntilFull(ballast)
   // The database has free pages of its own, which have to be used up as well.
   let written = 0
@@ -160,7 +174,10 @@ test('timers that fail while the disk is full run once when both are fixed', { s
   await deploy('this.rung.push(name); comet.clearTimer(name)')
   for (const name of names)
     await eventually(async () =>
-      assert.deepEqual((await ask(node, 'POST', `classes/${name}/a/read`, [])).value, ['again', 'once'])
+      assert.deepEqual((await ask(node, 'POST', `classes/${name}/a/read`, [])).value, [
+        'again',
+        'once'
+      ])
     )
   await processes.kill(node)
 })
@@ -171,9 +188,16 @@ interface Reply {
   readonly error?: { readonly code: string; readonly reason?: string }
 }
 
-async function ask({ http }: Started, method: string, path: string, body?: unknown): Promise<Reply> {
+async function ask(
+  { http }: Started,
+  method: string,
+  path: string,
+  body?: unknown
+): Promise<Reply> {
   const json =
-    body === undefined ? {} : { body: new Blob([JSON.stringify(body)], { type: 'application/json' }) }
+    body === undefined
+      ? {}
+      : { body: new Blob([JSON.stringify(body)], { type: 'application/json' }) }
   return (await fetch(`${http}/v1/${path}`, { method, ...json })).json() as Promise<Reply>
 }
 
@@ -195,7 +219,9 @@ async function startOnSmallDisk(
   const folder = processes.folderOf(name)
   await mkdir(folder, { recursive: true })
   const mounting = `mount -t tmpfs -o size=${DISK_BYTES} tmpfs "$0" && exec "$@"`
-  return processes.start(name, bootstrap, flags, { within: ['unshare', '-rm', 'sh', '-c', mounting, folder] })
+  return processes.start(name, bootstrap, flags, {
+    within: ['unshare', '-rm', 'sh', '-c', mounting, folder]
+  })
 }
 
 async function putAll(node: Started, name: string, count: number): Promise<string[]> {
@@ -223,7 +249,10 @@ async function filled(node: Started, records: number): Promise<void> {
 }
 
 /** Waits until `halley health` says something that is expected. */
-async function summaryOf({ http }: Started, isExpected: (summary: string) => boolean): Promise<string> {
+async function summaryOf(
+  { http }: Started,
+  isExpected: (summary: string) => boolean
+): Promise<string> {
   return eventually(async () => {
     const { summary } = (await (await fetch(`${http}/v1/health`)).json()) as { summary: string }
     assert.ok(isExpected(summary), summary)

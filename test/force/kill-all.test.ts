@@ -14,7 +14,8 @@ let nodes: Started[] = []
 
 before(async () => {
   processes = await Processes.create()
-  for (let at = 0; at < NODES; at++) nodes.push(await processes.start(String(at), nodes[0]?.addresses))
+  for (let at = 0; at < NODES; at++)
+    nodes.push(await processes.start(String(at), nodes[0]?.addresses))
   // A condition only holds if all nodes agree on the coordinator. They do once they are connected.
   await acquainted(nodes)
 })

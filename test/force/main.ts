@@ -45,13 +45,20 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
   })
 
 /** With --json, only the result is on standard output. */
-const say = (line: string): void => void (values.json ? process.stderr : process.stdout).write(`${line}\n`)
+const say = (line: string): void =>
+  void (values.json ? process.stderr : process.stdout).write(`${line}\n`)
 say(`seed ${seed}, placement ${placement}`)
 const names = ['n0', 'n1', 'n2', 'n3', 'n4']
 process.exitCode = (await run()) > 0 ? 1 : 0
 
 async function runOrderedObjects(): Promise<number> {
-  const cluster = await Cluster.start({ names, placement, seed, hasClocks: true, hasSlowDisks: true })
+  const cluster = await Cluster.start({
+    names,
+    placement,
+    seed,
+    hasClocks: true,
+    hasSlowDisks: true
+  })
   try {
     return (await runOrdered(cluster, { seed, forMs: minutes * 60_000, faults, say })).length
   } finally {
@@ -61,7 +68,8 @@ async function runOrderedObjects(): Promise<number> {
 
 async function runOperation(): Promise<number> {
   const rows: Row[] = []
-  printResult = () => process.stdout.write(`${values.json ? JSON.stringify(rows) : tableOf(rows)}\n`)
+  printResult = () =>
+    process.stdout.write(`${values.json ? JSON.stringify(rows) : tableOf(rows)}\n`)
   try {
     await operate({ minutes, seed, placement, faults, say }, (row) => rows.push(row))
   } finally {

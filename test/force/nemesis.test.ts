@@ -35,7 +35,9 @@ test('nodes lose no write through any kind of fault, and agree at the end', {
     const round = await playRound(cluster, settings)
     for (const line of summaryOf([round])) say(line)
     assert.deepEqual(round.violations, [], `seed ${seed}\n${detailsOf(round).join('\n')}`)
-    const acknowledged = round.history.calls.filter(({ op, answer }) => op === 'put' && answer?.ok === true)
+    const acknowledged = round.history.calls.filter(
+      ({ op, answer }) => op === 'put' && answer?.ok === true
+    )
     assert.ok(acknowledged.length > 0, 'some puts were acknowledged')
   } finally {
     await cluster.close()

@@ -64,7 +64,8 @@ export async function operate(settings: OperateSettings, onRow: (row: Row) => vo
         found.push({ ...earlier, violations: violations.filter((one) => !known.has(nameOf(one))) })
       }
       rounds.push(round)
-      for (const one of found) if (one.violations.length > 0) for (const line of detailsOf(one)) say(line)
+      for (const one of found)
+        if (one.violations.length > 0) for (const line of detailsOf(one)) say(line)
       const violations = found.flatMap((one) => one.violations)
       for (const one of violations) known.add(nameOf(one))
       onRow(rowOf(round, violations))
@@ -132,7 +133,13 @@ export function tableOf(rows: readonly Row[]): string {
   ]
   const lines = rows.map((row) => [
     row.fault,
-    ...[row.requests, row.failed, row.failedAtReachable, row.writesLost, row.secondsUntilHealthy].map(String),
+    ...[
+      row.requests,
+      row.failed,
+      row.failedAtReachable,
+      row.writesLost,
+      row.secondsUntilHealthy
+    ].map(String),
     Object.entries(row.failures)
       .map(([code, many]) => `${many} ${code}`)
       .join(', ')

@@ -68,11 +68,25 @@ export class Processes {
     name: string,
     bootstrap: readonly string[] = [],
     flags: readonly string[] = [],
-    { listen, http, launcher = LAUNCHER, onError, onSpawn, within = [], hasAllWorkers }: Surroundings = {}
+    {
+      listen,
+      http,
+      launcher = LAUNCHER,
+      onError,
+      onSpawn,
+      within = [],
+      hasAllWorkers
+    }: Surroundings = {}
   ): Promise<Started> {
     // With --lifeline, the node stops when this process ends for any reason.
-    const words = [...this.#words(name, bootstrap, flags, listen, http, hasAllWorkers), '--lifeline']
-    const [command, ...rest] = [...within, process.execPath, launcher, ...words] as [string, ...string[]]
+    const words = [
+      ...this.#words(name, bootstrap, flags, listen, http, hasAllWorkers),
+      '--lifeline'
+    ]
+    const [command, ...rest] = [...within, process.execPath, launcher, ...words] as [
+      string,
+      ...string[]
+    ]
     const program = this.#programs.start(command, rest, { limitMs: START_MS })
     const { child } = program
     const stderr = child.stderr as Readable
@@ -83,13 +97,19 @@ export class Processes {
   }
 
   /** Runs `halley start` and expects it to fail. */
-  startRefused(name: string, bootstrap: readonly string[], flags: readonly string[]): Promise<Ended> {
+  startRefused(
+    name: string,
+    bootstrap: readonly string[],
+    flags: readonly string[]
+  ): Promise<Ended> {
     return this.run(...this.#words(name, bootstrap, flags))
   }
 
   /** Runs any command of halley until it ends. */
   run(...words: readonly string[]): Promise<Ended> {
-    return this.#programs.start(process.execPath, [LAUNCHER, ...words], { stdin: 'ignore' }).result()
+    return this.#programs
+      .start(process.execPath, [LAUNCHER, ...words], { stdin: 'ignore' })
+      .result()
   }
 
   /** Sends SIGKILL to all these nodes at once. */
@@ -140,12 +160,19 @@ export async function acquainted(nodes: readonly Started[], token?: string): Pro
     peers = await Promise.all(nodes.map((node) => peersOf(node, token)))
     return peers.every((count) => count === nodes.length - 1)
   }
-  await until(isComplete, () => `all to be connected; they have ${peers.join(' ')} peers`, 1.5 * PATIENT_MS)
+  await until(
+    isComplete,
+    () => `all to be connected; they have ${peers.join(' ')} peers`,
+    1.5 * PATIENT_MS
+  )
 }
 
 async function peersOf({ http }: Started, token?: string): Promise<number> {
   const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
-  const answer = await fetch(`${http}/v1/status`, { headers, signal: AbortSignal.timeout(PATIENT_MS) })
+  const answer = await fetch(`${http}/v1/status`, {
+    headers,
+    signal: AbortSignal.timeout(PATIENT_MS)
+  })
   return ((await answer.json()) as { peers: number }).peers
 }
 
@@ -165,7 +192,10 @@ export async function put({ http }: Started, key: string, value: unknown): Promi
 }
 
 /** Reads an object. Returns the status, and the value if there is one. */
-export async function get({ http }: Started, key: string): Promise<{ status: number; value?: unknown }> {
+export async function get(
+  { http }: Started,
+  key: string
+): Promise<{ status: number; value?: unknown }> {
   const answer = await fetch(`${http}/v1/objects/${key}`)
   const body = (await answer.json()) as { value?: unknown }
   return answer.status === 200 ? { status: 200, value: body.value } : { status: answer.status }

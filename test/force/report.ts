@@ -37,7 +37,12 @@ function available(rounds: readonly Round[]): string[] {
   const tallies = new Map<string, Tally>()
   for (const { history, episodes } of rounds)
     for (const episode of episodes) {
-      const tally: Tally = tallies.get(episode.fault) ?? { times: 0, asked: 0, failed: new Map(), ms: [] }
+      const tally: Tally = tallies.get(episode.fault) ?? {
+        times: 0,
+        asked: 0,
+        failed: new Map(),
+        ms: []
+      }
       tallies.set(episode.fault, tally)
       tally.times++
       const asked = history.calls.filter((call) => isAsked(call, episode))
@@ -48,7 +53,8 @@ function available(rounds: readonly Round[]): string[] {
     }
   return [...tallies].map(([fault, { times, asked, failed, ms }]) => {
     const sorted = ms.toSorted((a, b) => a - b)
-    const at = (share: number): string => sorted[Math.floor(share * sorted.length)]?.toFixed(0) ?? ''
+    const at = (share: number): string =>
+      sorted[Math.floor(share * sorted.length)]?.toFixed(0) ?? ''
     const figures = `, ${((100 * ms.length) / asked).toFixed(1)} % (median ${at(0.5)} ms, 95 % within ${at(0.95)} ms)`
     const how = [...failed].map(([code, many]) => `; ${many} ${code}`).join('')
     return `  ${fault} (${times}): ${ms.length} of ${asked} answered${asked === 0 ? '' : figures}${how}`
@@ -79,13 +85,17 @@ const OF_THE_OBJECT: ReadonlySet<string> = new Set(['NOT_FOUND', 'CONFLICT', 'SI
 export function detailsOf({ history, violations, episodes }: Round): string[] {
   const start = history.calls[0]?.startedAt ?? 0
   const at = (ms: number): string => ((ms - start) / 1_000).toFixed(3)
-  const keys = [...new Set(violations.map(({ key }) => key))].filter((key) => key !== '').slice(0, SHOWN_KEYS)
+  const keys = [...new Set(violations.map(({ key }) => key))]
+    .filter((key) => key !== '')
+    .slice(0, SHOWN_KEYS)
   return [
     ...violations.map(({ check, key, message }: Violation) => `${check} ${key}: ${message}`),
     ...episodes.map(({ fault, what, from, to }) => `${at(from)} to ${at(to)} ${fault}: ${what}`),
     ...keys.flatMap((key) => {
       const calls = [...history.calls, ...history.lastLook].filter((call) => call.key === key)
-      const lines = calls.map((call) => `  ${at(call.startedAt)} to ${at(call.endedAt)} ${line(call)}`)
+      const lines = calls.map(
+        (call) => `  ${at(call.startedAt)} to ${at(call.endedAt)} ${line(call)}`
+      )
       const cut = lines.length > LINES ? [`  … ${lines.length - LINES} calls before`] : []
       return [`${key}:`, ...cut, ...lines.slice(-LINES)]
     })

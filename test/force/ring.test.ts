@@ -20,7 +20,10 @@ after(() => processes.close())
 
 test('every key can be read while nodes join a ring, crash and leave', async () => {
   // Two rings of one member each. The third node knows both, and joins them.
-  const [first, second] = await Promise.all([processes.start('a', [], RING), processes.start('b', [], RING)])
+  const [first, second] = await Promise.all([
+    processes.start('a', [], RING),
+    processes.start('b', [], RING)
+  ])
   assert.equal((await ringOf(first)).joined.length, 1)
   const third = await processes.start('c', [...first.addresses, ...second.addresses], RING)
   await agreed([first, second, third], 3)
@@ -99,7 +102,10 @@ async function read(node: Started, key: string): ReturnType<typeof get> {
 
 async function readAll(nodes: readonly Started[]): Promise<void> {
   for (let at = 0; at < KEYS; at++)
-    assert.deepEqual(await read(nodes[at % nodes.length] as Started, `key-${at}`), { status: 200, value: at })
+    assert.deepEqual(await read(nodes[at % nodes.length] as Started, `key-${at}`), {
+      status: 200,
+      value: at
+    })
 }
 
 /** Reads one key after the other until `stop` is called. Returns the reads that failed. */
@@ -111,7 +117,8 @@ function readThroughout(node: Started): { stop(): Promise<{ reads: number; fault
     for (; !over; reads++) {
       const at = reads % KEYS
       const { status, value } = await read(node, `key-${at}`)
-      if (status !== 200 || value !== at) faults.push(`key-${at}: ${status} ${JSON.stringify(value)}`)
+      if (status !== 200 || value !== at)
+        faults.push(`key-${at}: ${status} ${JSON.stringify(value)}`)
       await setTimeout(30)
     }
   })()

@@ -96,7 +96,8 @@ export async function playRound(cluster: Cluster, settings: RoundSettings): Prom
   }
   const restored = await restoreEach(cluster, say, async (http, backup) => {
     const reads = new Journal(() => http)
-    for (const key of keys) await reads.ask({ client: 'last look', node: 'restored', op: 'get', key })
+    for (const key of keys)
+      await reads.ask({ client: 'last look', node: 'restored', op: 'get', key })
     return checkRestored(journal.calls, backup, reads.calls)
   })
   return {
@@ -107,7 +108,10 @@ export async function playRound(cluster: Cluster, settings: RoundSettings): Prom
 }
 
 /** Reads all keys of an earlier round again, and checks that nothing has been lost since. */
-export async function checkAgain(cluster: Cluster, { history }: Round): Promise<readonly Violation[]> {
+export async function checkAgain(
+  cluster: Cluster,
+  { history }: Round
+): Promise<readonly Violation[]> {
   const keys = [...new Set(history.lastLook.map(({ key }) => key))]
   return check({ ...history, lastLook: await look(cluster, keys) })
 }

@@ -41,8 +41,10 @@ function faultOf(name: string, delayMs: number, spaces: readonly Space[]): Fault
       await repeat(cluster, `${sick} begins its write-ahead log`, hasLog)
       cluster.setDiskDelay(sick, delayMs)
       const heal = async (): Promise<string> => {
-        const attempts = await repeat(cluster, `all keys are served beside the ${name} of ${sick}`, () =>
-          putAll({ value: 1 }, { 'halley-update': 'true' })
+        const attempts = await repeat(
+          cluster,
+          `all keys are served beside the ${name} of ${sick}`,
+          () => putAll({ value: 1 }, { 'halley-update': 'true' })
         )
         cluster.setDiskDelay(sick, 0)
         return `the others served all keys at attempt ${attempts}`
@@ -53,7 +55,11 @@ function faultOf(name: string, delayMs: number, spaces: readonly Space[]): Fault
 }
 
 /** A busy machine fails some requests, so it is a fault only if no attempt succeeds. Returns the number of attempts. */
-async function repeat(cluster: Cluster, goal: string, attempt: () => Promise<boolean>): Promise<number> {
+async function repeat(
+  cluster: Cluster,
+  goal: string,
+  attempt: () => Promise<boolean>
+): Promise<number> {
   const deadline = performance.now() + LIMIT_MS
   for (let attempts = 1; ; attempts++) {
     if (await attempt()) return attempts

@@ -20,7 +20,8 @@ Object.assign(fs, {
     attempt()
   },
   // A blocked event loop would be the fault `pause`. After a short write, the node continues asynchronously.
-  writeSync: (...args: Parameters<typeof writeSync>): number => (isDelayed(args[0]) ? 0 : writeSync(...args))
+  writeSync: (...args: Parameters<typeof writeSync>): number =>
+    isDelayed(args[0]) ? 0 : writeSync(...args)
 })
 syncBuiltinESMExports()
 

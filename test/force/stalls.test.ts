@@ -21,9 +21,12 @@ test('a node whose disk hangs steps aside, says why, and returns by itself', {
     hasSlowDisks: true
   })
   t.after(() => cluster.close())
-  const read = async (node: string, path: string) => (await fetch(`${cluster.http(node)}${path}`)).text()
+  const read = async (node: string, path: string) =>
+    (await fetch(`${cluster.http(node)}${path}`)).text()
   const problemOf = async (node: string, kind: string, path = '/v1/status') =>
-    (JSON.parse(await read(node, path)) as HealthView).problems?.find((problem) => problem.kind === kind)
+    (JSON.parse(await read(node, path)) as HealthView).problems?.find(
+      (problem) => problem.kind === kind
+    )
   await until(() => put(cluster, 'n0', 'ordered/first', { value: 1 }))
   await cluster.healthy()
 
@@ -41,7 +44,8 @@ test('a node whose disk hangs steps aside, says why, and returns by itself', {
   t.diagnostic(String(await heal()))
   await write
   assert.deepEqual(cluster.faults, [])
-  for (const node of NAMES) await until(async () => (await problemOf(node, 'disk-hangs')) === undefined)
+  for (const node of NAMES)
+    await until(async () => (await problemOf(node, 'disk-hangs')) === undefined)
 
   cluster.setDiskDelay(sick, 600)
   await until(async () => {

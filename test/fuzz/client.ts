@@ -111,12 +111,18 @@ function ownedChecker(): (result: OwnedResult) => void {
     const isSigned = (author: unknown, name: string, seq: number, value: unknown) =>
       AUTHENTIC.some(
         (one) =>
-          one.author === author && one.name === name && one.seq === seq && one.body === JSON.stringify(value)
+          one.author === author &&
+          one.name === name &&
+          one.seq === seq &&
+          one.body === JSON.stringify(value)
       )
     const isMember = (user: unknown) =>
       user === OWNER.id || (user === WRITER.id && rules.writers?.includes(user))
     assert.ok(!rules.writers?.includes(STRANGER.id), 'the rules are forged')
-    assert.ok(!found || (isMember(author) && isSigned(author, '', seq, value)), 'the value is forged')
+    assert.ok(
+      !found || (isMember(author) && isSigned(author, '', seq, value)),
+      'the value is forged'
+    )
     for (const { author, name, seq, value } of entries)
       assert.ok(
         (isMember(author) || rules.validator) && isSigned(author, name, seq, value),

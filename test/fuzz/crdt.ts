@@ -11,5 +11,6 @@ const { values } = parseArgs({
 })
 
 console.log(`seed ${values.seed}`)
-for (let round = 0; round < Number(values.rounds); round++) tryDamagedStates(`${values.seed} ${round}`, 200)
+for (let round = 0; round < Number(values.rounds); round++)
+  tryDamagedStates(`${values.seed} ${round}`, 200)
 console.log('no fault found')

@@ -8,7 +8,11 @@ import { temporaryFolder } from '../support/folder.ts'
 import { whyNoNetworkNamespaces } from '../support/namespaces.ts'
 import { forReleaseIf } from '../support/release.ts'
 
-function fuzz(t: TestContext, file: string, ...words: string[]): Promise<{ code: unknown; output: string }> {
+function fuzz(
+  t: TestContext,
+  file: string,
+  ...words: string[]
+): Promise<{ code: unknown; output: string }> {
   const command = [join(import.meta.dirname, file), '--seed', '1', ...words]
   return new Promise((resolve) =>
     execFile(process.execPath, command, { signal: t.signal }, (error, out, err) =>
@@ -19,7 +23,10 @@ function fuzz(t: TestContext, file: string, ...words: string[]): Promise<{ code:
 
 for (const rounds of [300, 1_000])
   it(
-    forReleaseIf(rounds > 300, `the client survives ${rounds} rounds with a gateway that sends odd answers`),
+    forReleaseIf(
+      rounds > 300,
+      `the client survives ${rounds} rounds with a gateway that sends odd answers`
+    ),
     async (t) => {
       const { code, output } = await fuzz(t, 'client.ts', '--rounds', String(rounds))
       assert.equal(code, 0, output)
@@ -37,14 +44,19 @@ for (const rounds of [300, 1_000])
 it('damaged tables are read, or refused with the name of their file', async (t) => {
   const { code, output } = await fuzz(t, 'tables.ts', '--rounds', '1000')
   assert.equal(code, 0, output)
-  for (const target of ['trace', 'matrix', 'records']) assert.ok(output.includes(`${target} ×`), output)
+  for (const target of ['trace', 'matrix', 'records'])
+    assert.ok(output.includes(`${target} ×`), output)
 })
 
-describe('the network fuzzer', { concurrency: true, skip: whyNoNetworkNamespaces() ?? false }, () => {
+describe('the network fuzzer', {
+  concurrency: true,
+  skip: whyNoNetworkNamespaces() ?? false
+}, () => {
   it('reaches every protocol, and nodes survive its odd messages', async (t) => {
     const { code, output } = await fuzz(t, 'main.ts', '--quick')
     assert.equal(code, 0, output)
-    for (const setup of ['open', 'guarded']) assert.match(output, new RegExp(`^${setup}: .* MB live`, 'm'))
+    for (const setup of ['open', 'guarded'])
+      assert.match(output, new RegExp(`^${setup}: .* MB live`, 'm'))
   })
 
   it('fails on a crash, and prints the seed, the last messages and the stack [release]', async (t) => {

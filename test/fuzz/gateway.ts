@@ -13,13 +13,23 @@ export interface Request {
   readonly body?: { readonly entries?: readonly SignedEntry[] }
 }
 
-export const [OWNER, WRITER, STRANGER] = [await createUser(), await createUser(), await createUser()]
+export const [OWNER, WRITER, STRANGER] = [
+  await createUser(),
+  await createUser(),
+  await createUser()
+]
 export const KEY = `${OWNER.id}/account`
 
 /** What an honest gateway shows in the end. */
 export const FINAL = 'final'
 
-function entry(user: User, seq: number, value: unknown, more: Partial<SignedEntry> = {}, key = KEY) {
+function entry(
+  user: User,
+  seq: number,
+  value: unknown,
+  more: Partial<SignedEntry> = {},
+  key = KEY
+) {
   return sign(user, key, {
     author: user.id,
     name: '',
@@ -62,7 +72,12 @@ const FORGERIES = await Promise.all([
   entry(OWNER, 9, { writers: [STRANGER.id] }, { kind: 'rules' }, `${OWNER.id}/other`)
 ])
 
-const VALUE = { text: 'blue', list: [1, { toString: 2 }], bytes: { $bytes: 'aGk=' }, big: { $bigint: '7' } }
+const VALUE = {
+  text: 'blue',
+  list: [1, { toString: 2 }],
+  bytes: { $bytes: 'aGk=' },
+  big: { $bigint: '7' }
+}
 
 const ERRORS = [
   [400, 'REQUEST_INVALID'],
@@ -145,9 +160,15 @@ export function oddFrames(random: Prng, request: Request): string[] {
           { claim: 'aud' },
           { method: 'add' }
         ])
-        frame = { ...answer, status, body: { error: { code, message: oddText(random), ...details } } }
+        frame = {
+          ...answer,
+          status,
+          body: { error: { code, message: oddText(random), ...details } }
+        }
       } else if (isJoin(request)) {
-        const updates = updatesOf(VALUE).filter((_, index) => (at + index === 0 ? true : random.chance(0.5)))
+        const updates = updatesOf(VALUE).filter((_, index) =>
+          at + index === 0 ? true : random.chance(0.5)
+        )
         const left = {
           type: 'left',
           reason: random.pick(LEFT),
@@ -160,11 +181,17 @@ export function oddFrames(random: Prng, request: Request): string[] {
         frame = { ...answer, body: { found: true, patch: patchOf(random) } }
       else if (random.chance(0.1))
         frame = { ...answer, body: { siblings: [{ value: VALUE, version: 'a' }, { value: 1 }] } }
-      else if (random.chance(0.08)) frame = { id: request.id, status: random.pick([202, 304]), more: true }
+      else if (random.chance(0.08))
+        frame = { id: request.id, status: random.pick([202, 304]), more: true }
       const { body = {} } = frame as { body?: object }
-      return json(random, random.chance(0.25) ? odd(random, frame) : { ...frame, body: odd(random, body) })
+      return json(
+        random,
+        random.chance(0.25) ? odd(random, frame) : { ...frame, body: odd(random, body) }
+      )
     }
-  ).flatMap((text) => (random.chance(0.1) ? ['+', `+${text.slice(0, 9)}`, `=${text.slice(9)}`] : text))
+  ).flatMap((text) =>
+    random.chance(0.1) ? ['+', `+${text.slice(0, 9)}`, `=${text.slice(9)}`] : text
+  )
 }
 
 /** Each operation works on the path of the one before, or a step deeper: that is how a patch could make its way to a prototype. */

@@ -64,7 +64,8 @@ const sessions = setups.flatMap((setup) => {
   return chosen.length === 0 ? [] : [new Session(options.seed, setup, place, chosen)]
 })
 for (const name of options.only ?? [])
-  if (!sessions.some((session) => session.protocols.includes(name))) fail(`these options leave out ${name}`)
+  if (!sessions.some((session) => session.protocols.includes(name)))
+    fail(`these options leave out ${name}`)
 if (sessions.some(({ setup }) => setup.isGuarded)) requireInstalled([program('openssl')])
 
 // The nodes and their folders are removed on exit.

@@ -3,7 +3,9 @@
 import type { Prng } from '@halley/model'
 
 const NUMBERS = [
-  ...[0, 1, 2, 3, 7, 20, 21, 127, 128, 255, 256, 1_000, 4_096, 65_535, 65_536, 1e6, 86_400_000, 1.9e12],
+  ...[
+    0, 1, 2, 3, 7, 20, 21, 127, 128, 255, 256, 1_000, 4_096, 65_535, 65_536, 1e6, 86_400_000, 1.9e12
+  ],
   ...[31, 32, 40, 48, 53].flatMap((bits) => [2 ** bits - 1, 2 ** bits]),
   ...[8.64e15 + 1, 2 ** 63, 2 ** 64, 1e308, -1, -0, -(2 ** 31), -(2 ** 53), 0.5, 1e-320],
   ...[Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]
@@ -29,8 +31,30 @@ const TEXTS = [
     '%ff'
   ],
   ...['__proto__', 'constructor', 'toString', 'length', '{}', '[]', '"', '\\', '<', '&#0;', '$&'],
-  ...['\0', '\n', '\r\n', '\u001b[2J', '\ufeffk', '\u2028', '\ud800', '\udc00x', '\uffff', 'ä', '💫', 'İ'],
-  ...['0.0.0.0', '255.255.255.255', '224.0.0.1', '::', '::1', '::ffff:127.0.0.1', 'fe80::1%lo', 'localhost'],
+  ...[
+    '\0',
+    '\n',
+    '\r\n',
+    '\u001b[2J',
+    '\ufeffk',
+    '\u2028',
+    '\ud800',
+    '\udc00x',
+    '\uffff',
+    'ä',
+    '💫',
+    'İ'
+  ],
+  ...[
+    '0.0.0.0',
+    '255.255.255.255',
+    '224.0.0.1',
+    '::',
+    '::1',
+    '::ffff:127.0.0.1',
+    'fe80::1%lo',
+    'localhost'
+  ],
   ...[
     '/ip4/0.0.0.0/tcp/0',
     '/ip4/127.0.0.1/tcp/65536',
@@ -53,7 +77,9 @@ const OTHERS: readonly unknown[] = [
 ]
 
 export function bytes(random: Prng, length: number): Buffer {
-  const drawn = Buffer.from(Array.from({ length: Math.min(length, 1_024) }, () => random.below(256)))
+  const drawn = Buffer.from(
+    Array.from({ length: Math.min(length, 1_024) }, () => random.below(256))
+  )
   return length === 0 ? drawn : Buffer.alloc(length, drawn)
 }
 
@@ -62,7 +88,9 @@ export function oddNumber(random: Prng): number {
 }
 
 export function oddText(random: Prng): string {
-  return random.chance(0.8) ? random.pick(TEXTS) : random.pick(['a', 'f', '9', 'ä']).repeat(oddLength(random))
+  return random.chance(0.8)
+    ? random.pick(TEXTS)
+    : random.pick(['a', 'f', '9', 'ä']).repeat(oddLength(random))
 }
 
 function oddLength(random: Prng): number {
@@ -91,19 +119,24 @@ function mutated(random: Prng, value: unknown, keepsTypes = false): unknown {
     if (random.chance(0.85)) return { ...value, [name]: mutated(random, field, keepsTypes) }
     return random.chance(0.7) ? rest : { ...value, [oddText(random)]: field }
   }
-  return keepsTypes || (value !== null && random.chance(0.7)) ? alike(random, value) : anything(random)
+  return keepsTypes || (value !== null && random.chance(0.7))
+    ? alike(random, value)
+    : anything(random)
 }
 
 /** Another value of the same type. */
 function alike(random: Prng, value: unknown): unknown {
-  if (typeof value === 'number') return random.chance(0.2) ? value + random.pick([-1, 1]) : oddNumber(random)
+  if (typeof value === 'number')
+    return random.chance(0.2) ? value + random.pick([-1, 1]) : oddNumber(random)
   if (typeof value === 'boolean') return !value
   if (typeof value === 'string') {
     const text = oddText(random)
     return random.pick([text, text, value + text, value.slice(0, -1), value.toUpperCase()])
   }
   if (value instanceof Uint8Array)
-    return random.chance(0.6) ? damaged(random, value) : bytes(random, random.pick([0, oddLength(random)]))
+    return random.chance(0.6)
+      ? damaged(random, value)
+      : bytes(random, random.pick([0, oddLength(random)]))
   if (!Array.isArray(value)) return {}
   const many = Array.from({ length: random.pick([5, 17, 257]) }, () => value[0])
   return random.pick([[], [...value, ...value], value.toReversed(), value.slice(1), many])
@@ -161,6 +194,9 @@ export function textOf(value: unknown): string {
 
 export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return (
-    typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array)
+    typeof value === 'object' &&
+    value !== null &&
+    !Array.isArray(value) &&
+    !(value instanceof Uint8Array)
   )
 }

@@ -48,7 +48,12 @@ export class Peers {
     }
     peers.#free.push(...peers.members.slice(STEADY))
     await peers.answer('greeting', HANDSHAKE_PROTOCOL, (turn, wire, host, connection) =>
-      meet(turn, wire, { host, connection, side: 1, isOdd: turn.round > 0 && turn.random.chance(0.2) })
+      meet(turn, wire, {
+        host,
+        connection,
+        side: 1,
+        isOdd: turn.round > 0 && turn.random.chance(0.2)
+      })
     )
 
     return peers
@@ -61,7 +66,8 @@ export class Peers {
 
   /** A member for this turn alone. The node may answer an odd message by closing the connection, which would end other turns too. */
   async borrow(turn: Turn): Promise<Host> {
-    const member = this.#free.shift() ?? (await new Promise<Host>((resolve) => this.#borrowers.push(resolve)))
+    const member =
+      this.#free.shift() ?? (await new Promise<Host>((resolve) => this.#borrowers.push(resolve)))
     turn.atEnd(() => {
       const next = this.#borrowers.shift()
       if (next === undefined) this.#free.push(member)
@@ -103,7 +109,8 @@ export class Peers {
     const open = host
       .getConnections()
       .find(
-        ({ direct, status, remotePeer }) => direct && status === 'open' && remotePeer.toString() === node.id
+        ({ direct, status, remotePeer }) =>
+          direct && status === 'open' && remotePeer.toString() === node.id
       )
     const dialling = this.#dials.get(host) ?? open
     if (dialling !== undefined) return dialling
@@ -138,7 +145,9 @@ export class Peers {
     await host.handle(
       protocol,
       (stream, connection) =>
-        this.#session.answer(name, (turn) => answer(turn, Wire.over(turn, stream), host, connection)),
+        this.#session.answer(name, (turn) =>
+          answer(turn, Wire.over(turn, stream), host, connection)
+        ),
       { force: true }
     )
   }

@@ -35,19 +35,23 @@ const INSIDE = 'HALLEY_FUZZ_INSIDE'
 export function seal(): Place {
   if (process.env[INSIDE] !== undefined) return furnish()
   const unshare = ['unshare', '--user', '--map-root-user', '--net']
-  const tried = spawnSync('env', [...unshare, 'ip', 'link', 'set', 'lo', 'up'], { encoding: 'utf8' })
+  const tried = spawnSync('env', [...unshare, 'ip', 'link', 'set', 'lo', 'up'], {
+    encoding: 'utf8'
+  })
   if (tried.status !== 0)
     fail(
       `Nothing was run. The fuzzer needs Linux with network namespaces (apt install util-linux iproute2), or --loopback: ${tried.error?.message ?? tried.stderr.trim()}`
     )
   const command = ['env', ...unshare, process.execPath, ...process.argv.slice(1)]
   return (
-    process.execve?.('/usr/bin/env', command, { ...process.env, [INSIDE]: '1' }) ?? fail('there is no execve')
+    process.execve?.('/usr/bin/env', command, { ...process.env, [INSIDE]: '1' }) ??
+    fail('there is no execve')
   )
 }
 
 function furnish(): Place {
-  if (Object.keys(networkInterfaces()).length > 0) throw new Error(`${INSIDE} is set outside a new namespace`)
+  if (Object.keys(networkInterfaces()).length > 0)
+    throw new Error(`${INSIDE} is set outside a new namespace`)
   ip(
     'link set lo up multicast on',
     `address add ${HOST}/24 dev lo`,
@@ -60,7 +64,8 @@ function furnish(): Place {
     isSealed: true,
     host: HOST,
     hostOf: (number) => `${number % 4 === 3 ? '10.9.0' : '198.51.100'}.${10 + (number % 200)}`,
-    move: () => ip(`address add ${spare(++moves)} dev lo`, `address delete ${spare(moves - 1)} dev lo`)
+    move: () =>
+      ip(`address add ${spare(++moves)} dev lo`, `address delete ${spare(moves - 1)} dev lo`)
   }
 }
 

@@ -18,7 +18,14 @@ import { tracker } from './protocols/tracker.ts'
 import { upnp } from './protocols/upnp.ts'
 import { websocket } from './protocols/websocket.ts'
 import type { Prepare, Protocol, Session } from './session.ts'
-import { checkMemory, checkPulse, checkService, startTarget, type Target, Verdict } from './target.ts'
+import {
+  checkMemory,
+  checkPulse,
+  checkService,
+  startTarget,
+  type Target,
+  Verdict
+} from './target.ts'
 
 export const PROTOCOLS: Readonly<Record<string, Prepare>> = {
   http,
@@ -57,7 +64,8 @@ export async function fuzz(session: Session, plan: Plan): Promise<boolean> {
   let target: Target | undefined
   try {
     const protocols = new Map<string, Protocol>()
-    for (const name of session.protocols) protocols.set(name, await PROTOCOLS[name]!(session, peers))
+    for (const name of session.protocols)
+      protocols.set(name, await PROTOCOLS[name]!(session, peers))
     const flags = [...protocols.values()].flatMap((protocol) => protocol.flags ?? [])
     const bootstrap = ['--bootstrap', addressOf(peers.members[0]!)]
     target = await startTarget(processes, setup, place, [...bootstrap, ...flags], plan.launcher)
@@ -76,7 +84,12 @@ export async function fuzz(session: Session, plan: Plan): Promise<boolean> {
     // The stack of a crash is still on its way.
     await setTimeout(1_000)
     const code = target?.process.exitCode ?? target?.process.signalCode ?? undefined
-    const details = ['the last messages:', ...messages, 'the end of the log:', ...(target?.log ?? [])]
+    const details = [
+      'the last messages:',
+      ...messages,
+      'the end of the log:',
+      ...(target?.log ?? [])
+    ]
     say(details.join('\n  '))
     say(
       `FAILED with seed ${seed} in round ${session.round}: ${code === undefined ? reason : `the node exited with ${code}`}`
@@ -107,7 +120,9 @@ async function rounds(
   }
   const missing = () =>
     [...protocols].flatMap(([name, { marks, helper = name }]) =>
-      marks.filter((mark) => !session.reached.get(name)?.has(mark)).map((mark) => ({ name, helper, mark }))
+      marks
+        .filter((mark) => !session.reached.get(name)?.has(mark))
+        .map((mark) => ({ name, helper, mark }))
     )
   const play = async (isWanted: (name: string) => boolean): Promise<void> => {
     await round(session, protocols, isWanted, target, start + ms)

@@ -146,7 +146,10 @@ export class Session {
   #record(protocol: string, message: unknown): void {
     count(this.sent, protocol)
     const earlier = this.#journal.get(protocol) ?? []
-    this.#journal.set(protocol, [...earlier.slice(1 - REMEMBERED), { number: ++this.#messages, message }])
+    this.#journal.set(protocol, [
+      ...earlier.slice(1 - REMEMBERED),
+      { number: ++this.#messages, message }
+    ])
   }
 }
 
@@ -158,6 +161,11 @@ function count(counts: Map<string, number>, name: string): number {
 
 function shown(message: unknown): string {
   const value = message instanceof Uint8Array ? Buffer.from(message).toString('latin1') : message
-  const options = { depth: 6, breakLength: Number.POSITIVE_INFINITY, compact: true, maxArrayLength: 8 }
+  const options = {
+    depth: 6,
+    breakLength: Number.POSITIVE_INFINITY,
+    compact: true,
+    maxArrayLength: 8
+  }
   return inspect(value, options).slice(0, SHOWN_CHARACTERS)
 }

@@ -26,7 +26,16 @@ const SAMPLES = [
   'topology E2EGraph 3\nnode 1\nnode 2\nnode 3\n1,2 20.5\n1,3 -1\n2,3 45000',
   '0 40500 -1 \n41000 0 95000 \n-7 95000 0 '
 ]
-const PIECES = [...'019,;|:-+./ \t\r\n"\'#(e\0\u2028\ufeff９', '', '', '""', 'Mar', 'PM', 'e999', '__proto__']
+const PIECES = [
+  ...'019,;|:-+./ \t\r\n"\'#(e\0\u2028\ufeff９',
+  '',
+  '',
+  '""',
+  'Mar',
+  'PM',
+  'e999',
+  '__proto__'
+]
 const TYPES: ColumnTypes = new Map([
   ['start', 'date'],
   ['seconds', 'number']
@@ -34,7 +43,9 @@ const TYPES: ColumnTypes = new Map([
 
 const traceIn = (format: Parameters<typeof readTrace>[3]) => (file: string) => {
   for (const sessions of readTrace(file, undefined, undefined, format))
-    assert.ok(sessions.every(({ from, to }, at) => to > from && from >= (sessions[at - 1]?.to ?? 0)))
+    assert.ok(
+      sessions.every(({ from, to }, at) => to > from && from >= (sessions[at - 1]?.to ?? 0))
+    )
 }
 
 const matrixIn = (format: Parameters<typeof readMatrix>[2]) => (file: string) =>
@@ -93,7 +104,8 @@ for (let round = 0; round < Number(options.rounds); round++) {
       accepted.set(name, (accepted.get(name) ?? 0) + 1)
     } catch (cause) {
       const isRefusal = cause instanceof Error && cause.message.includes(file)
-      if (!isRefusal) throw new Error(`${name} fails in round ${round} on ${JSON.stringify(text)}`, { cause })
+      if (!isRefusal)
+        throw new Error(`${name} fails in round ${round} on ${JSON.stringify(text)}`, { cause })
     }
   }
 }

@@ -89,7 +89,13 @@ export async function startTarget(
     .start(
       name,
       [],
-      [...['--n', '3', '--r', '1', '--w', '1'], '--placement', placement, ...guards.flags, ...flags],
+      [
+        ...['--n', '3', '--r', '1', '--w', '1'],
+        '--placement',
+        placement,
+        ...guards.flags,
+        ...flags
+      ],
       {
         listen: `/ip4/${place.host}/tcp/0`,
         http: `${place.host}:0`,
@@ -112,7 +118,9 @@ export async function startTarget(
 
 /** Every event of the log is a line of JSON. Other lines are stacks and the warnings of Node.js. */
 function isInternalError(line: string): boolean {
-  return !line.startsWith('{') || /"event":"(fault|invariant-broken)"|could not be handled/.test(line)
+  return (
+    !line.startsWith('{') || /"event":"(fault|invariant-broken)"|could not be handled/.test(line)
+  )
 }
 
 /** Writes the files of a guarded node. */
@@ -136,7 +144,8 @@ export function checkService(node: Target, name: string): Promise<void> {
     const key = `${name}-${attempt}`
     await ask(node, 'PUT', `/v1/objects/${key}`, JSON.stringify({ value: key }))
     const got = await ask(node, 'GET', `/v1/objects/${key}`)
-    if (JSON.parse(got).value !== key) throw new Verdict(`a get of ${key} returned another value: ${got}`)
+    if (JSON.parse(got).value !== key)
+      throw new Verdict(`a get of ${key} returned another value: ${got}`)
   })
 }
 
@@ -145,7 +154,8 @@ export async function checkMemory(node: Target): Promise<string> {
   const bytes = await node.collect()
   const megabytes = (name: keyof Memory) => Math.round(bytes[name] / 1e6)
   const [live, peak] = [megabytes('heap') + megabytes('external'), megabytes('peak')]
-  if (!(live <= LIVE_MB)) throw new Verdict(`the node keeps ${live} MB alive; the limit is ${LIVE_MB}`)
+  if (!(live <= LIVE_MB))
+    throw new Verdict(`the node keeps ${live} MB alive; the limit is ${LIVE_MB}`)
   if (!(peak <= RESIDENT_MB))
     throw new Verdict(`the node had ${peak} MB resident; the limit is ${RESIDENT_MB}`)
   const metrics = await patiently('a get of the metrics', () => ask(node, 'GET', '/metrics'))
@@ -166,7 +176,8 @@ async function patiently<T>(what: string, attempt: (number: number) => Promise<T
       return await attempt(number)
     } catch (error) {
       if (error instanceof Verdict) throw error
-      if (steadyMs() > end) throw new Verdict(`${what} failed for ${RECOVERY_MS / 1_000} s: ${error}`)
+      if (steadyMs() > end)
+        throw new Verdict(`${what} failed for ${RECOVERY_MS / 1_000} s: ${error}`)
     }
     await setTimeout(100)
   }

@@ -52,7 +52,12 @@ export class Wire {
 
   /** A TCP connection, with TLS if the certificate of the node is given. */
   static to(turn: Turn, { host, port }: Endpoint, ca?: Buffer): Wire {
-    const tcp = connect({ host, port, localAddress: turn.place.hostOf(turn.random.below(8)), noDelay: true })
+    const tcp = connect({
+      host,
+      port,
+      localAddress: turn.place.hostOf(turn.random.below(8)),
+      noDelay: true
+    })
     const socket: Socket = ca === undefined ? tcp : connectTls({ socket: tcp, host, ca })
     const wire = new Wire(turn, {
       write: (bytes) => socket.write(bytes),
@@ -61,7 +66,9 @@ export class Wire {
         turn.after(ANSWER_BEATS).onabort = () => socket.destroy()
       },
       reset: () =>
-        tcp.connecting || tcp.destroyed || socket.writableEnded ? socket.destroy() : tcp.resetAndDestroy()
+        tcp.connecting || tcp.destroyed || socket.writableEnded
+          ? socket.destroy()
+          : tcp.resetAndDestroy()
     })
     for (const one of new Set([tcp, socket]))
       one.on('error', () => wire.#end()).on('close', () => wire.#end())
@@ -128,7 +135,10 @@ export class Wire {
   }
 
   async readPrefixed(beats?: number): Promise<Buffer> {
-    const head = await this.#take((buffer) => buffer.findIndex((byte) => byte < 0x80) + 1 || undefined, beats)
+    const head = await this.#take(
+      (buffer) => buffer.findIndex((byte) => byte < 0x80) + 1 || undefined,
+      beats
+    )
     return this.read(head.reduceRight((length, byte) => length * 0x80 + (byte & 0x7f), 0))
   }
 
@@ -164,7 +174,10 @@ export class Wire {
     this.#end()
   }
 
-  async #take(lengthIn: (buffer: Buffer) => number | undefined, beats = ANSWER_BEATS): Promise<Buffer> {
+  async #take(
+    lengthIn: (buffer: Buffer) => number | undefined,
+    beats = ANSWER_BEATS
+  ): Promise<Buffer> {
     let late: AbortSignal | undefined
     for (;;) {
       const length = lengthIn(this.#buffer)
@@ -197,15 +210,19 @@ export class Wire {
 
 export function dialTo(turn: Turn, node: Target, host: Libp2p): Promise<Connection> {
   const address = node.addresses.find((one) => one.startsWith(`/ip4/${turn.place.host}/`))
-  return host.dial(multiaddr(address), { force: true, signal: turn.after(HANDSHAKE_BEATS) }).catch(gone)
+  return host
+    .dial(multiaddr(address), { force: true, signal: turn.after(HANDSHAKE_BEATS) })
+    .catch(gone)
 }
 
 export function streamOn(turn: Turn, connection: Connection, protocol: string): Promise<Stream> {
-  return connection.newStream(protocol, { signal: turn.after(HANDSHAKE_BEATS) }).catch((error: Error) => {
-    // libp2p still offers a connection whose multiplexer the node has closed.
-    if (error.name === 'ConnectionClosedError') connection.abort(error)
-    return gone(error)
-  })
+  return connection
+    .newStream(protocol, { signal: turn.after(HANDSHAKE_BEATS) })
+    .catch((error: Error) => {
+      // libp2p still offers a connection whose multiplexer the node has closed.
+      if (error.name === 'ConnectionClosedError') connection.abort(error)
+      return gone(error)
+    })
 }
 
 export function varint(number: number): Buffer {

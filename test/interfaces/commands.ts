@@ -3,7 +3,10 @@ import type { Command } from 'commander'
 import { createProgram } from '../../packages/tools/cli/src/program.ts'
 
 /** The commands by name. One with commands of its own, such as `lab`, is followed by these: `lab run`. */
-export function commandsOf(parent: Command, prefix = ''): (readonly [name: string, command: Command])[] {
+export function commandsOf(
+  parent: Command,
+  prefix = ''
+): (readonly [name: string, command: Command])[] {
   return parent.commands.flatMap((command) => {
     const name = prefix + command.name()
     return [[name, command], ...commandsOf(command, `${name} `)]
@@ -15,7 +18,8 @@ export function commandLines(): string[] {
   return commandsOf(program).flatMap(([path, command]) => {
     const name = `command ${path}`
     const given = command.registeredArguments.map(
-      (one, at) => `${name}(${at + 1})${one.required ? '!' : '?'}: ${one.name()}${one.variadic ? '…' : ''}`
+      (one, at) =>
+        `${name}(${at + 1})${one.required ? '!' : '?'}: ${one.name()}${one.variadic ? '…' : ''}`
     )
     const flags = command.options
       .filter(({ hidden }) => !hidden)

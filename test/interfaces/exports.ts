@@ -39,7 +39,12 @@ export interface Export extends Described {
   readonly members: readonly Member[]
 }
 
-export function describeExport(checker: Checker, module: string, name: string, target: Sign): Export {
+export function describeExport(
+  checker: Checker,
+  module: string,
+  name: string,
+  target: Sign
+): Export {
   const isType = (target.flags & SymbolFlags.Type) !== 0
   const type = isType ? checker.getDeclaredTypeOfSymbol(target) : checker.getTypeOfSymbol(target)
   const reference = isType && type !== undefined ? checker.typeToString(type, undefined, WHOLE) : ''
@@ -80,14 +85,25 @@ function describe(checker: Checker, name: string, symbol: Sign, type: Type | und
     declaration: `${declared?.path}:${declared?.index}`,
     text: checker.getDocumentationCommentOfSymbol(symbol),
     tags: checker.getJsDocTagsOfSymbol(symbol),
-    signatures: signaturesOf(checker, name, type && checker.getNonNullableType(type), SignatureKind.Call),
+    signatures: signaturesOf(
+      checker,
+      name,
+      type && checker.getNonNullableType(type),
+      SignatureKind.Call
+    ),
     type: (isOptional ? text?.replace(/ \| undefined$/, '') : text) ?? 'unknown'
   }
 }
 
-function signaturesOf(checker: Checker, name: string, type: Type | undefined, kind: SignatureKind): string[] {
+function signaturesOf(
+  checker: Checker,
+  name: string,
+  type: Type | undefined,
+  kind: SignatureKind
+): string[] {
   return (type === undefined ? [] : checker.getSignaturesOfType(type, kind)).map(
-    (signature) => name + checker.signatureToString(signature, undefined, WHOLE).replace(/^new /, '')
+    (signature) =>
+      name + checker.signatureToString(signature, undefined, WHOLE).replace(/^new /, '')
   )
 }
 
@@ -95,6 +111,8 @@ function signaturesOf(checker: Checker, name: string, type: Type | undefined, ki
 function isPublic({ name, declarations }: Sign): boolean {
   return (
     !/#|^_|^prototype$/.test(name) &&
-    declarations.every(({ path }) => !path.includes('/node_modules/') && !/\/lib\.[^/]+$/.test(path))
+    declarations.every(
+      ({ path }) => !path.includes('/node_modules/') && !/\/lib\.[^/]+$/.test(path)
+    )
   )
 }

@@ -46,7 +46,8 @@ export async function surveyGateway(): Promise<GatewaySurvey> {
   const watch = (made: unknown) => {
     const { fastify: app } = made as { fastify: FastifyInstance }
     app.addHook('onRoute', ({ method, url, config }) => {
-      for (const one of [method].flat()) routes.push({ method: one, path: url, about: config?.about })
+      for (const one of [method].flat())
+        routes.push({ method: one, path: url, about: config?.about })
     })
     app.addHook('onRequest', async ({ raw }) => {
       raw.headers = new Proxy(raw.headers, {
@@ -95,7 +96,9 @@ export async function surveyGateway(): Promise<GatewaySurvey> {
           (one) => `${name} query ${one}: text`
         ),
         ...(sent
-          ? namesIn(await ask(gateway.url, method, at, { headers: JSON_BODY, body: '{"unknown":1}' }))
+          ? namesIn(
+              await ask(gateway.url, method, at, { headers: JSON_BODY, body: '{"unknown":1}' })
+            )
           : []
         ).map((one) => `${name} body ${one}: JSON`)
       )
@@ -111,7 +114,9 @@ export async function surveyGateway(): Promise<GatewaySurvey> {
 /** The property names of a successful JSON answer. Their types are covered by the library's part of the report. */
 function answerLines(name: string, text: string): string[] {
   if (!text.startsWith('{') || text.startsWith('{"error"')) return []
-  return Object.entries(JSON.parse(text)).map(([field, value]) => `${name} answer ${field}: ${typeof value}`)
+  return Object.entries(JSON.parse(text)).map(
+    ([field, value]) => `${name} answer ${field}: ${typeof value}`
+  )
 }
 
 function namesIn({ text }: { readonly text: string }): string[] {
@@ -135,5 +140,8 @@ function metricsIn(text: string): Metric[] {
 }
 
 function metricLines({ name, kind, labels }: Metric): string[] {
-  return [`metric ${name}: ${kind}`, ...labels.map((label) => `metric ${name} label ${label}: text`)]
+  return [
+    `metric ${name}: ${kind}`,
+    ...labels.map((label) => `metric ${name} label ${label}: text`)
+  ]
 }

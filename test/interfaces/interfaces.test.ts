@@ -20,22 +20,32 @@ const UNDESCRIBED: readonly (readonly [RegExp, string])[] = [
   [/^@halley\/client (?:KeySpace|OwnedKeys) new\(/, 'only the client calls these constructors']
 ]
 
-const ADVICE = 'If that is intended, run `npm run interfaces`. A break needs an entry in the changelog.'
+const ADVICE =
+  'If that is intended, run `npm run interfaces`. A break needs an entry in the changelog.'
 
 const surveyed = await survey()
 const now = await makeReport(surveyed)
 
 describe('interfaces', () => {
   it('are as the report has them', () => {
-    const [stored, current] = [readFileSync(REPORT, 'utf8'), now].map((text) => new Set(text.split('\n')))
-    const changes = { removed: [...stored!.difference(current!)], added: [...current!.difference(stored!)] }
+    const [stored, current] = [readFileSync(REPORT, 'utf8'), now].map(
+      (text) => new Set(text.split('\n'))
+    )
+    const changes = {
+      removed: [...stored!.difference(current!)],
+      added: [...current!.difference(stored!)]
+    }
     assert.deepEqual(changes, { removed: [], added: [] }, `${inspect(changes)}\n${ADVICE}`)
   })
 
   it('have no function, class or constant that the manual does not name', () => {
-    const manual = documents().filter((path) => /^(?:docs\/(?!internals)|(?:sandbox\/)?README)/.test(path))
+    const manual = documents().filter((path) =>
+      /^(?:docs\/(?!internals)|(?:sandbox\/)?README)/.test(path)
+    )
     const named = new Set(manual.flatMap((path) => read(path).match(/\w+/g) ?? []))
-    const unnamed = surveyed.declared.exports.filter(({ name, isType }) => !isType && !named.has(name))
+    const unnamed = surveyed.declared.exports.filter(
+      ({ name, isType }) => !isType && !named.has(name)
+    )
     assert.deepEqual(
       unnamed.map(({ module, name }) => `${module} ${name}`),
       []

@@ -89,7 +89,9 @@ export function declared(): Declared {
       const file = CODES.test(path) && !path.includes('node_modules') && program.getSourceFile(path)
       const module = file && checker.getSymbolAtLocation(file)
       const types = module
-        ? checker.getExportsOfModule(module).filter(({ name }) => /(?:Error|Failure)Code$/.test(name))
+        ? checker
+            .getExportsOfModule(module)
+            .filter(({ name }) => /(?:Error|Failure)Code$/.test(name))
         : []
       return types.flatMap((one) => {
         const type = checker.getDeclaredTypeOfSymbol(one)
@@ -100,7 +102,9 @@ export function declared(): Declared {
     })
     const options = exported
       .filter(({ name }) => /(?:Options|Limits)$/.test(name))
-      .flatMap(({ name, target }) => optionsIn(checker, name, checker.getDeclaredTypeOfSymbol(target)))
+      .flatMap(({ name, target }) =>
+        optionsIn(checker, name, checker.getDeclaredTypeOfSymbol(target))
+      )
     const exports = exported.map(({ described }) => described)
     const walk = new Walk(checker, exported)
     const libraries = walk.lines()
@@ -176,7 +180,9 @@ class Walk {
 
   lines(): string[] {
     for (const one of this.#exported) this.#export(one)
-    return [...this.#texts].map(([path, texts]) => `${path}${this.#marks.get(path) ?? ''}: ${joined(texts)}`)
+    return [...this.#texts].map(
+      ([path, texts]) => `${path}${this.#marks.get(path) ?? ''}: ${joined(texts)}`
+    )
   }
 
   #export({ name, target }: Exported, taken = false): void {
@@ -185,7 +191,10 @@ class Walk {
     const { flags } = target
     if (flags & SymbolFlags.Value) this.#member(target, { path: name, constant: true })
     if (flags & SymbolFlags.Type)
-      this.#note(name, this.#open(this.#checker.getDeclaredTypeOfSymbol(target), { path: name, taken }))
+      this.#note(
+        name,
+        this.#open(this.#checker.getDeclaredTypeOfSymbol(target), { path: name, taken })
+      )
   }
 
   #note(path: string, text: string): void {
@@ -216,7 +225,9 @@ class Walk {
 
   /** A type parameter's default. */
   #defaultOf(type: Type): Type | undefined {
-    const declared = type.isTypeParameter() ? type.getSymbol()?.declarations[0]?.resolve() : undefined
+    const declared = type.isTypeParameter()
+      ? type.getSymbol()?.declarations[0]?.resolve()
+      : undefined
     const node = (declared as TypeParameterDeclaration | undefined)?.defaultType
     return node && this.#checker.getTypeFromTypeNode(node)
   }
@@ -254,7 +265,8 @@ class Walk {
     let rest = parts
     const texts: string[] = []
     for (const { name, target, parts: known } of this.#unions) {
-      if (name === place.path || known.difference(new Set(rest.map(({ id }) => id))).size > 0) continue
+      if (name === place.path || known.difference(new Set(rest.map(({ id }) => id))).size > 0)
+        continue
       rest = rest.filter(({ id }) => !known.has(id))
       this.#export({ name, target }, place.taken)
       texts.push(name)
@@ -277,7 +289,10 @@ class Walk {
         isFunction = true
         // The direction reverses for arguments: a callback that callers supply receives its arguments.
         const taken = place.taken !== true
-        const declaration = this.#checker.signatureToSignatureDeclaration(signature, SyntaxKind.FunctionType)
+        const declaration = this.#checker.signatureToSignatureDeclaration(
+          signature,
+          SyntaxKind.FunctionType
+        )
         const { parameters } = declaration as FunctionTypeNode
         for (const [at, argument] of signature.getParameters().entries()) {
           const { questionToken, dotDotDotToken } = parameters[at] ?? {}
@@ -304,7 +319,9 @@ class Walk {
 
   /** The keys of a `Record` have no declaration that could carry a comment. */
   #lacksDescription(member: Sign): boolean {
-    return member.declarations.length > 0 && this.#checker.getDocumentationCommentOfSymbol(member) === ''
+    return (
+      member.declarations.length > 0 && this.#checker.getDocumentationCommentOfSymbol(member) === ''
+    )
   }
 
   #plain(type: Type): string {

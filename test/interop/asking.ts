@@ -34,7 +34,12 @@ export async function namedNodes(gateway: string, from: string): Promise<Endpoin
 }
 
 /** Announces a peer at this address, as a read-only DHT node (BEP 43). */
-export async function announce(gateway: string, infoHash: Buffer, ip: string, port: number): Promise<void> {
+export async function announce(
+  gateway: string,
+  infoHash: Buffer,
+  ip: string,
+  port: number
+): Promise<void> {
   const first = await ask(gateway, ip, 'get_peers', { info_hash: infoHash })
   const token = first.get('token') as Uint8Array
   await ask(gateway, ip, 'announce_peer', { info_hash: infoHash, port, token })
@@ -48,7 +53,10 @@ export async function isFound(
   peer: { readonly ip: string; readonly port?: number | undefined }
 ): Promise<boolean> {
   const values = (await ask(gateway, from, 'get_peers', { info_hash: infoHash })).get('values')
-  const wanted = compactOf({ ip: peer.ip, port: peer.port ?? 0 }).subarray(0, peer.port === undefined ? 4 : 6)
+  const wanted = compactOf({ ip: peer.ip, port: peer.port ?? 0 }).subarray(
+    0,
+    peer.port === undefined ? 4 : 6
+  )
   const found = (values ?? []) as readonly Uint8Array[]
   return found.some((value) => wanted.equals(value.subarray(0, wanted.length)))
 }
@@ -87,7 +95,13 @@ async function ask(
   const socket = createSocket(`udp${familyOf(host)}`)
   try {
     await new Promise<void>((resolve) => socket.bind(0, from, resolve))
-    const packet = encode({ a: { id: Buffer.alloc(20, 0xee), ...args }, q: method, ro: 1, t, y: 'q' })
+    const packet = encode({
+      a: { id: Buffer.alloc(20, 0xee), ...args },
+      q: method,
+      ro: 1,
+      t,
+      y: 'q'
+    })
     for (let times = 1; ; times++) {
       const message = decode(await answerTo(packet, socket, port, host)) as Dictionary
       const values = message.get('r')
@@ -106,7 +120,12 @@ async function ask(
 const AGAIN_MS = 1_000
 const TIMES = 15
 
-async function answerTo(packet: Buffer, socket: Socket, port: number, host: string): Promise<Buffer> {
+async function answerTo(
+  packet: Buffer,
+  socket: Socket,
+  port: number,
+  host: string
+): Promise<Buffer> {
   const answer = Promise.withResolvers<Buffer>()
   let times = 0
   const ask = () => {

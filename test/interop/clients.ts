@@ -55,7 +55,12 @@ export const LIBTORRENT: ForeignClient = {
   name: 'libtorrent',
   ...LIBTORRENT_MODULE,
   start: ({ torrent, downloads, own, machine, port, gateway }) =>
-    run(machine, PYTHON, ['-c', SESSION, torrent, downloads, `0.0.0.0:${port},[::]:${port}`, gateway], own)
+    run(
+      machine,
+      PYTHON,
+      ['-c', SESSION, torrent, downloads, `0.0.0.0:${port},[::]:${port}`, gateway],
+      own
+    )
 }
 
 export const ARIA2: ForeignClient = {
@@ -84,12 +89,18 @@ export const TRANSMISSION: ForeignClient = {
   install: 'apt install transmission-cli',
   start: ({ torrent, downloads, own, machine, port, gateways }) => {
     // The seeder speaks TCP only, and Transmission would try µTP first for a long time.
-    writeFileSync(join(own, 'settings.json'), JSON.stringify({ 'lpd-enabled': false, 'utp-enabled': false }))
+    writeFileSync(
+      join(own, 'settings.json'),
+      JSON.stringify({ 'lpd-enabled': false, 'utp-enabled': false })
+    )
     // Transmission needs ten DHT nodes before it announces anything. It would take minutes to find them from a single one.
     const nodes = gateways
       .map((gateway) => gateway.split(':'))
       .map(([ip, number]) => compactOf({ ip: ip!, port: Number(number) }))
-    writeFileSync(join(own, 'dht.dat'), encode({ id: randomBytes(20), nodes: Buffer.concat(nodes) }))
+    writeFileSync(
+      join(own, 'dht.dat'),
+      encode({ id: randomBytes(20), nodes: Buffer.concat(nodes) })
+    )
     return run(
       machine,
       'transmission-cli',
@@ -202,7 +213,8 @@ export interface Choice {
 export function chooseRows(words: readonly string[]): Choice[] {
   const known = [...WAYS, ...CLIENTS.map(({ name }) => name)]
   const unknown = words.filter((word) => !known.includes(word))
-  if (unknown.length > 0) fail(`no such client or way: ${unknown.join(', ')}; there are ${known.join(', ')}`)
+  if (unknown.length > 0)
+    fail(`no such client or way: ${unknown.join(', ')}; there are ${known.join(', ')}`)
   const clients = CLIENTS.filter(({ name }) => words.includes(name))
   const ways = WAYS.filter((way) => words.includes(way))
   const rows = (clients.length > 0 ? clients : CLIENTS).flatMap((client) =>
@@ -216,7 +228,12 @@ export function chooseRows(words: readonly string[]): Choice[] {
 /** The file with a client's output, in its own folder. */
 export const LOG = 'printed'
 
-function run(machine: Machine, command: string, args: readonly string[], own: string): ChildProcess {
+function run(
+  machine: Machine,
+  command: string,
+  args: readonly string[],
+  own: string
+): ChildProcess {
   const log = openSync(join(own, LOG), 'w')
   return spawn(...at(machine, command, args), {
     cwd: own,

@@ -24,7 +24,11 @@ export class Download implements Disposable {
     place: Pick<Start, 'machine' | 'gateway' | 'gateways'>,
     isSeed = false
   ) {
-    const [torrent, downloads, own] = [this.#path('file.torrent'), this.#path('downloads'), this.#path('own')]
+    const [torrent, downloads, own] = [
+      this.#path('file.torrent'),
+      this.#path('downloads'),
+      this.#path('own')
+    ]
     for (const path of [downloads, own]) mkdirSync(path)
     writeFileSync(torrent, file)
     this.#content = content
@@ -48,7 +52,8 @@ export class Download implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    if (this.#process.pid !== undefined && this.isRunning) process.kill(-this.#process.pid, 'SIGKILL')
+    if (this.#process.pid !== undefined && this.isRunning)
+      process.kill(-this.#process.pid, 'SIGKILL')
     // The client may write for a moment after it was killed.
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 10 })
   }

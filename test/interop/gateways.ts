@@ -30,7 +30,9 @@ export async function startNetwork(internet: Internet): Promise<Network> {
   const nodes: HalleyNode[] = []
   const sides: Bittorrent[] = []
   for (let at = 0; at < NODES; at++)
-    nodes.push(await createNode({ bootstrap: nodes[0]?.addresses() ?? [], listen: ['/ip4/127.0.0.1/tcp/0'] }))
+    nodes.push(
+      await createNode({ bootstrap: nodes[0]?.addresses() ?? [], listen: ['/ip4/127.0.0.1/tcp/0'] })
+    )
   for (const [number, host] of hosts.entries())
     sides.push(
       await startBittorrent(nodes[number % NODES]!, {

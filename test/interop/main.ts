@@ -42,7 +42,8 @@ const PARTS: Readonly<Record<PartName<'interop'>, Part>> = {
       program('dig', 'bind9-dnsutils'),
       program('chromium')
     ],
-    run: async () => inScene('web-cache', 8_080, (await import('./applications/web-cache.ts')).runWebCache)
+    run: async () =>
+      inScene('web-cache', 8_080, (await import('./applications/web-cache.ts')).runWebCache)
   },
   bittorrent: {
     needs: (words) => chooseRows(words).map(({ client }) => client),
@@ -65,7 +66,8 @@ const PARTS: Readonly<Record<PartName<'interop'>, Part>> = {
   },
   telephone: {
     needs: () => [program('curl'), program('sipp', 'sip-tester'), program('baresip')],
-    run: async () => inScene('telephone', 5_060, (await import('./applications/telephone.ts')).runTelephone)
+    run: async () =>
+      inScene('telephone', 5_060, (await import('./applications/telephone.ts')).runTelephone)
   },
   archive: {
     needs: () => [program('curl'), program('restic')],
@@ -98,7 +100,9 @@ async function inScene(
   await run(scene).finally(() => scene.close())
 }
 
-async function inNetwork(run: (network: Network, internet: Internet) => Promise<void>): Promise<void> {
+async function inNetwork(
+  run: (network: Network, internet: Internet) => Promise<void>
+): Promise<void> {
   const network = await (await import('./gateways.ts')).startNetwork(internet)
   await run(network, internet).finally(() => network.stop())
 }

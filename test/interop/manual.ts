@@ -14,7 +14,10 @@ import { addHosts, at } from './hosts.ts'
 import { startSeeder } from './seeder.ts'
 import { makeTorrent, type Torrent } from './torrent.ts'
 
-const PAGES = { trackers: pageOf('docs/more/bittorrent.md'), dht: pageOf('docs/more/bittorrent-dht.md') }
+const PAGES = {
+  trackers: pageOf('docs/more/bittorrent.md'),
+  dht: pageOf('docs/more/bittorrent-dht.md')
+}
 /** What the first page adds for a single node. */
 const ALONE = '--n 1 --r 1 --w 1'
 const HOSTS = { server: 1, seeder: 2, crowd: 3, firstClient: 10 }
@@ -57,7 +60,11 @@ export async function runTransmissions(internet: Internet): Promise<void> {
       const downloads: Download[] = []
       for (let count = 0; count < 12; count++)
         downloads.push(setUp.download(TRANSMISSION, torrent, await world.machine([4]), count === 0))
-      await arrives(`twelve Transmissions and one gateway (${name})`, downloads, PATIENCE_MS.transmissions)
+      await arrives(
+        `twelve Transmissions and one gateway (${name})`,
+        downloads,
+        PATIENCE_MS.transmissions
+      )
     })
 }
 
@@ -129,7 +136,8 @@ async function withoutIpv4(setUp: SetUp): Promise<void> {
 /** The first step of `runTransmissions`. */
 async function transmissionsAreNamed(setUp: SetUp): Promise<void> {
   const machines = [await setUp.world.machine([4]), await setUp.world.machine([4, 6])]
-  for (const machine of machines) setUp.download(TRANSMISSION, makeTorrent('file', [], undefined), machine)
+  for (const machine of machines)
+    setUp.download(TRANSMISSION, makeTorrent('file', [], undefined), machine)
   const areNamed = async () => {
     const nodes = await namedNodes(DHT, ip4(HOSTS.seeder))
     return machines.every(({ host }) => nodes.some(({ ip }) => ip === ip4(host)))
@@ -145,7 +153,8 @@ async function arrives(
 ): Promise<void> {
   const begun = Date.now()
   const lacking = () => downloads.filter(({ hasFile }) => !hasFile)
-  const why = () => `${what}; ${lacking().length} lack the file, and one says:\n${lacking()[0]?.printed}`
+  const why = () =>
+    `${what}; ${lacking().length} lack the file, and one says:\n${lacking()[0]?.printed}`
   await until(() => lacking().length === 0, why, limitMs)
   console.log(`ok: ${what} (${Math.round((Date.now() - begun) / 1_000)} s)`)
 }
@@ -205,7 +214,10 @@ class SetUp extends AsyncDisposableStack {
   type(command: string): Program {
     const words = command.replace('npx halley ', '').replaceAll("'", '').split(' ')
     const options = { cwd: this.folder, env: { ...process.env, HOME: this.folder } }
-    return this.#programs.start(...at(this.world.server, process.execPath, [LAUNCHER, ...words]), options)
+    return this.#programs.start(
+      ...at(this.world.server, process.execPath, [LAUNCHER, ...words]),
+      options
+    )
   }
 
   /** Starts a seeder at an address of this process. @returns its port */
@@ -215,6 +227,8 @@ class SetUp extends AsyncDisposableStack {
   }
 
   download(client: ForeignClient, torrent: Torrent, machine: Machine, isSeed = false): Download {
-    return this.use(new Download(client, torrent, { machine, gateway: DHT, gateways: [DHT] }, isSeed))
+    return this.use(
+      new Download(client, torrent, { machine, gateway: DHT, gateways: [DHT] }, isSeed)
+    )
   }
 }

@@ -37,7 +37,10 @@ sys.stdin.read()
 `
 
 /** @throws Error if the file does not arrive, or is not credited */
-export async function runPrivateTracker({ trackers, admin }: Network, internet: Internet): Promise<void> {
+export async function runPrivateTracker(
+  { trackers, admin }: Network,
+  internet: Internet
+): Promise<void> {
   addHosts(internet, [17, 18])
   const folder = mkdtempSync(join(tmpdir(), 'halley-interop-'))
   const programs = new Programs()
@@ -61,7 +64,9 @@ export async function runPrivateTracker({ trackers, admin }: Network, internet: 
         [content.length, 0, 0, content.length]
       )
     })
-    console.log(`libtorrent with keys, by UDP and HTTP: ${content.length} bytes are credited to each`)
+    console.log(
+      `libtorrent with keys, by UDP and HTTP: ${content.length} bytes are credited to each`
+    )
   } finally {
     await programs.stop()
     rmSync(folder, { recursive: true, force: true })

@@ -15,7 +15,11 @@ const [hash, at, gateway] = process.argv.slice(2) as [string, string, string]
 const infoHash = Buffer.from(hash, 'hex')
 const [host, port] = at.split(':') as [string, string]
 // Without `bootstrap`, it would ask public nodes.
-const node = new Client({ bootstrap: [gateway], maxValues: 100, verify: () => false }) as unknown as DhtNode
+const node = new Client({
+  bootstrap: [gateway],
+  maxValues: 100,
+  verify: () => false
+}) as unknown as DhtNode
 node.on('peer', (peer: { readonly host: string; readonly port: number }) => {
   console.log(`${peer.host}:${peer.port}`)
 })

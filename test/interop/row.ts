@@ -49,7 +49,8 @@ export async function runRows(
   print(rows)
   const failed = rows
     .filter(
-      ({ client, way, found, announced, got }) => !(found && announced && (got || client.faults?.[way]))
+      ({ client, way, found, announced, got }) =>
+        !(found && announced && (got || client.faults?.[way]))
     )
     .map(({ client, way }) => `${client.name} by ${way}`)
   if (failed.length > 0) throw new Error(`failed: ${failed.join(', ')}`)
@@ -68,7 +69,12 @@ async function runRow(
   const seederIp = ip4(SEEDER_HOST)
   // The clients of the other rows are DHT nodes too, and rtorrent announces itself only to the three nearest nodes. One has to be a gateway.
   const near = way === 'dht' ? await idOf(three, seederIp) : undefined
-  const torrent = makeTorrent(`${client.name}-${way}`, [three], way === 'dht' ? undefined : url, near)
+  const torrent = makeTorrent(
+    `${client.name}-${way}`,
+    [three],
+    way === 'dht' ? undefined : url,
+    near
+  )
   const port = SEEDER_PORT + host
   const seeder = await startSeeder(torrent, seederIp, port)
   /** A client may announce itself to a tracker by either version of IP. */
@@ -84,14 +90,22 @@ async function runRow(
   for (let ms = 0; !found && way !== 'dht' && ms < 2 * WRITE_RATE.everyMs; ms += 500)
     found = await delay(500).then(() => isAtSecond(SEEDER_HOST, port))
   const begun = Date.now()
-  using download = new Download(client, torrent, { machine, gateway: three, gateways: network.mainline })
+  using download = new Download(client, torrent, {
+    machine,
+    gateway: three,
+    gateways: network.mainline
+  })
   const hasGot = () =>
     client.findsOnly ? download.printed.includes(`${seederIp}:${port}`) : download.hasFile
   const fault = client.faults?.[way]
   let [got, announced] = [false, false]
   const waited = () => (Date.now() - begun) / 1_000
   let seconds = 0
-  while (waited() < PATIENCE_S && download.isRunning && !((got || fault !== undefined) && announced)) {
+  while (
+    waited() < PATIENCE_S &&
+    download.isRunning &&
+    !((got || fault !== undefined) && announced)
+  ) {
     await delay(500)
     if (!got) seconds = waited()
     got ||= hasGot()

@@ -27,7 +27,8 @@ function serve(socket: Socket, torrent: Torrent): void {
     read = Buffer.concat([read, bytes])
     if (!greeted) {
       // A client that begins with encryption tries again without.
-      if (!read.subarray(0, PROTOCOL.length).equals(PROTOCOL.subarray(0, read.length))) socket.destroy()
+      if (!read.subarray(0, PROTOCOL.length).equals(PROTOCOL.subarray(0, read.length)))
+        socket.destroy()
       if (read.length < HANDSHAKE_BYTES) return
       socket.write(Buffer.concat([PROTOCOL, Buffer.alloc(8), torrent.infoHash, PEER_ID]))
       socket.write(message(BITFIELD, Buffer.alloc(torrent.pieces / 8, 0xff)))

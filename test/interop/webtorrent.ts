@@ -30,7 +30,10 @@ const PAGE = `<!doctype html><script type="module">
 </script>`
 
 /** @throws Error if the file does not arrive */
-export async function runWebTorrent({ trackers, named, admin }: Network, internet: Internet): Promise<void> {
+export async function runWebTorrent(
+  { trackers, named, admin }: Network,
+  internet: Internet
+): Promise<void> {
   const bundle = readFileSync(process.env.WEBTORRENT as string)
   // WebRTC needs a default route to find its own address, so the browser has a machine.
   const folder = mkdtempSync(join(tmpdir(), 'halley-interop-'))
@@ -52,12 +55,18 @@ export async function runWebTorrent({ trackers, named, admin }: Network, interne
           : route.fulfill({ contentType: 'text/html', body: PAGE })
       )
       await page.goto(`http://localhost/?${new URLSearchParams(query)}`)
-      const result = await page.waitForFunction('window.result', undefined, { timeout: 90_000, polling: 100 })
+      const result = await page.waitForFunction('window.result', undefined, {
+        timeout: 90_000,
+        polling: 100
+      })
       return (await result.jsonValue()) as { infoHash: string; digest: string }
     }
     const seeded = await open({ tracker: `ws://${trackers[0]}` })
     const begun = Date.now()
-    assert.deepEqual(await open({ tracker: `ws://${named[2]}/announce`, infoHash: seeded.infoHash }), seeded)
+    assert.deepEqual(
+      await open({ tracker: `ws://${named[2]}/announce`, infoHash: seeded.infoHash }),
+      seeded
+    )
     console.log(
       `webtorrent in Chromium, between two gateways: ${((Date.now() - begun) / 1_000).toFixed(1)} s`
     )

@@ -13,7 +13,8 @@ import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 /** Nodes that are given the same factory can dial each other. */
 export function inProcess(): () => Transport {
   const listening = new Map<string, Upgrader>()
-  const filter = (addresses: Multiaddr[]) => addresses.filter((one) => String(one).startsWith('/memory/'))
+  const filter = (addresses: Multiaddr[]) =>
+    addresses.filter((one) => String(one).startsWith('/memory/'))
   return () => ({
     [transportSymbol]: true,
     [Symbol.toStringTag]: 'in-process',

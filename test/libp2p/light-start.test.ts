@@ -22,7 +22,10 @@ const OPTIONS = { n: 1, r: 1, w: 1 }
  * whose names end with it cannot be loaded.
  * @returns what the body returns, and the parts that were loaded until the node had stopped
  */
-async function visit(home: HalleyNode, body: string): Promise<{ result: unknown; parts: string[] }> {
+async function visit(
+  home: HalleyNode,
+  body: string
+): Promise<{ result: unknown; parts: string[] }> {
   const program = `const loaded = []
     const events = []
     let missing
@@ -81,7 +84,10 @@ test('the first requests for ordered objects load Raft, and keep their order', a
 })
 
 test('a question to the leader of a group loads Raft too', async (t) => {
-  const seen = await visit(await startHome(t), `return node.ordered.rows('seat').catch(({ code }) => code)`)
+  const seen = await visit(
+    await startHome(t),
+    `return node.ordered.rows('seat').catch(({ code }) => code)`
+  )
   assert.deepEqual(seen, { result: 'NOT_FOUND', parts: ['raft'] })
 })
 

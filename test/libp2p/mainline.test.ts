@@ -11,13 +11,19 @@ import { startMainline } from '@halley/bittorrent'
 import { type CreateNodeOptions, createNode, type SwarmOptions } from 'halley'
 import { createMainline } from 'halley-dht/bittorrent'
 import { six } from '../../packages/applications/bittorrent/test/loopback.ts'
-import { MemoryItems, MemorySwarms } from '../../packages/applications/bittorrent/test/mainline/memory.ts'
+import {
+  MemoryItems,
+  MemorySwarms
+} from '../../packages/applications/bittorrent/test/mainline/memory.ts'
 import { until } from '../support/wait.ts'
 import { startNode } from './nodes.ts'
 
 const FILE = randomBytes(6_000_000)
 
-async function gateway(t: TestContext, listen = '127.0.0.1:0'): Promise<{ bootstrap: readonly string[] }> {
+async function gateway(
+  t: TestContext,
+  listen = '127.0.0.1:0'
+): Promise<{ bootstrap: readonly string[] }> {
   const started = await startMainline({
     swarms: new MemorySwarms(),
     items: new MemoryItems(),
@@ -28,7 +34,10 @@ async function gateway(t: TestContext, listen = '127.0.0.1:0'): Promise<{ bootst
 }
 
 /** A port that takes packets, and answers none. */
-async function silence(t: TestContext, packets: Buffer[] = []): Promise<{ bootstrap: readonly string[] }> {
+async function silence(
+  t: TestContext,
+  packets: Buffer[] = []
+): Promise<{ bootstrap: readonly string[] }> {
   const socket = createSocket('udp4').bind(0, '127.0.0.1')
   await once(
     socket.on('message', (packet) => packets.push(packet)),
@@ -38,7 +47,12 @@ async function silence(t: TestContext, packets: Buffer[] = []): Promise<{ bootst
   return { bootstrap: [`127.0.0.1:${socket.address().port}`] }
 }
 
-async function join(t: TestContext, options: CreateNodeOptions, topic = 'ours', settings?: SwarmOptions) {
+async function join(
+  t: TestContext,
+  options: CreateNodeOptions,
+  topic = 'ours',
+  settings?: SwarmOptions
+) {
   const node = await startNode(t, { visitor: true, ...options })
   return Object.assign(await node.topics.join(topic, settings), { node })
 }
@@ -61,7 +75,10 @@ for (const [family, listen, needs] of [
       await until(() => ben.peers.get(ann.node.id)?.isDirect)
       const echo = async () => FILE.equals(await buffer((await ben.open(ann.node.id)).end(FILE)))
       assert.deepEqual(await Promise.all([echo(), echo(), echo()]), [true, true, true])
-      assert.deepEqual([eve.peers.size, ann.node.libp2p.getConnections(), ann.node.peers()], [0, [], []])
+      assert.deepEqual(
+        [eve.peers.size, ann.node.libp2p.getConnections(), ann.node.peers()],
+        [0, [], []]
+      )
       await eve.leave()
       assert.deepEqual(eve.node.logged('swarm-failed'), [])
       const received = buffer(ann.peers.get(ben.node.id)!)

@@ -18,9 +18,16 @@ export async function startNode<Services extends ServiceMap>(
   options: CreateNodeOptions<Services> = {}
 ) {
   const events: LogEvent[] = []
-  const node = await createNode({ workers: 1, tuning, log: (event) => events.push(event), ...options })
+  const node = await createNode({
+    workers: 1,
+    tuning,
+    log: (event) => events.push(event),
+    ...options
+  })
   t.after(() => node.stop())
-  return Object.assign(node, { logged: (name: string) => events.filter(({ event }) => event === name) })
+  return Object.assign(node, {
+    logged: (name: string) => events.filter(({ event }) => event === name)
+  })
 }
 
 export async function startPlain<Services extends ServiceMap>(
@@ -45,7 +52,12 @@ export async function echo(stream: Stream): Promise<void> {
 }
 
 /** Resolves to the answer. */
-export async function say(from: Libp2p, to: DialTarget, text: string, protocol = ECHO): Promise<string> {
+export async function say(
+  from: Libp2p,
+  to: DialTarget,
+  text: string,
+  protocol = ECHO
+): Promise<string> {
   const stream = await from.dialProtocol(to, protocol)
   const messages = lpStream(stream)
   await messages.write(Buffer.from(text))

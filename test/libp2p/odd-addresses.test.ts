@@ -34,11 +34,19 @@ test('an outsider’s odd addresses reach neither the program nor the peer store
 })
 
 test('an announcement keeps its usable addresses', () => {
-  assert.equal(`${decodeContact(JSON.stringify({ addresses: [...ODD, USABLE] }))?.addresses}`, USABLE)
+  assert.equal(
+    `${decodeContact(JSON.stringify({ addresses: [...ODD, USABLE] }))?.addresses}`,
+    USABLE
+  )
 })
 
 test('a member of a ring is shown with its usable addresses', () => {
   const members = [{ id: 'self', addresses: [...ODD, USABLE] }]
-  const node = { membership: { members, ring: { shares: () => new Map() }, digest: '' }, isDown: () => false }
-  assert.deepEqual(ringView(node as never, 'self', 1, usableAddresses)?.members[0]?.addresses, [USABLE])
+  const node = {
+    membership: { members, ring: { shares: () => new Map() }, digest: '' },
+    isDown: () => false
+  }
+  assert.deepEqual(ringView(node as never, 'self', 1, usableAddresses)?.members[0]?.addresses, [
+    USABLE
+  ])
 })

@@ -18,7 +18,9 @@ const PEER = `const { createNode } = await import('halley-dht')
   console.log(JSON.stringify(node.addresses()))`
 
 test('the stop leaves a few bytes to the machine, and waits if they could be lost', async (t) => {
-  const peer = new Program(process.execPath, ['--input-type=module', '--eval', PEER], { stderr: 'inherit' })
+  const peer = new Program(process.execPath, ['--input-type=module', '--eval', PEER], {
+    stderr: 'inherit'
+  })
   t.after(() => peer.child.kill('SIGKILL'))
   const bootstrap: string[] = JSON.parse(await peer.says('["'))
   const connect = async () => {

@@ -116,7 +116,9 @@ test('a kad-dht node finds peers through Halley, stores nothing there, and is no
   await until(() => tableSize(kad) === 3)
   const key = Buffer.from('/any/key')
   for (const bytes of [10, 100_000]) {
-    const events: QueryEvent[] = await Array.fromAsync(kad.services.dht.put(key, new Uint8Array(bytes)))
+    const events: QueryEvent[] = await Array.fromAsync(
+      kad.services.dht.put(key, new Uint8Array(bytes))
+    )
     assert.equal(events.filter(({ name }) => name === 'QUERY_ERROR').length, 3)
   }
   // Its hash is not SHA-256, for which Halley answers a search as it does a lookup.

@@ -33,7 +33,11 @@ describe('a key', () => {
     assert.deepEqual(await start({ data, privateKey }), [id, id])
     rmSync(join(data, 'identity.key'))
     await assert.rejects(start({ data }), { code: 'FOLDER_OF_ANOTHER_NODE' })
-    assert.deepEqual(await start({ data, privateKey }), [id, id], 'the refused start has left no key behind')
+    assert.deepEqual(
+      await start({ data, privateKey }),
+      [id, id],
+      'the refused start has left no key behind'
+    )
   })
 
   it('of another kind is refused', async (t) => {
@@ -141,24 +145,38 @@ describe('a service', () => {
   it('is refused under a name that is taken, or if it is no factory', async (t) => {
     for (const [services, message] of [
       [{ identify: identify() }, /"identify".*leave these out/],
-      ...['dht', 'peerStore', 'metrics'].map((name) => [{ [name]: () => ({}) }, /another name/] as const),
+      ...['dht', 'peerStore', 'metrics'].map(
+        (name) => [{ [name]: () => ({}) }, /another name/] as const
+      ),
       [{ pubsub: {} }, /"pubsub" is not a factory/],
       [{ records: kadDHT }, /"records" is not a factory/],
       [{ late: () => Promise.reject(new Error('broken')) }, /"late" is async/],
       [[identify()], /takes an object/],
       [identify(), /takes an object/]
     ] as const)
-      await assert.rejects(startNode(t, { services: services as never }), { code: 'BAD_OPTION', message })
+      await assert.rejects(startNode(t, { services: services as never }), {
+        code: 'BAD_OPTION',
+        message
+      })
     await assert.rejects(startNode(t, { services: { id: identify() } }), {
       code: 'SERVICE_FAILED',
       message: /"id" failed in start\(\).*every node runs identify/
     })
   })
 
-  for (const phase of ['factory', 'beforeStart', 'start', 'afterStart', 'beforeStop', 'stop', 'afterStop'])
+  for (const phase of [
+    'factory',
+    'beforeStart',
+    'start',
+    'afterStart',
+    'beforeStop',
+    'stop',
+    'afterStop'
+  ])
     it(`that throws in its ${phase} is named, and nothing stays open`, async (t) => {
       const [data, cause] = [temporaryFolder(t), new Error('broken')]
-      const sockets = () => process.getActiveResourcesInfo().filter((kind) => kind.startsWith('TCP'))
+      const sockets = () =>
+        process.getActiveResourcesInfo().filter((kind) => kind.startsWith('TCP'))
       const fail = (): never => {
         throw cause
       }
@@ -187,7 +205,8 @@ it('an announced address that nobody can dial is named', async (t) => {
   const named: unknown[] = []
   await startNode(t, {
     announce,
-    log: ({ event, message }) => event === 'announce-undialable' && named.push(message.split(' ').at(-1))
+    log: ({ event, message }) =>
+      event === 'announce-undialable' && named.push(message.split(' ').at(-1))
   })
   assert.deepEqual(named, announce.slice(0, 2))
 })
@@ -210,8 +229,13 @@ it('a topology hears of the nodes that were met during the start, and of their e
 it("libp2p's types compile with and without those of a browser, even if libraries are checked", () => {
   const root = new URL('../../', import.meta.url)
   for (const lib of ['es2024', 'es2024,dom']) {
-    const flags = `--ignoreConfig --noEmit --strict --module nodenext --types node --lib ${lib}`.split(' ')
-    const words = ['node_modules/typescript/bin/tsc', ...flags, 'packages/dht/network/src/libp2p/types.ts']
+    const flags =
+      `--ignoreConfig --noEmit --strict --module nodenext --types node --lib ${lib}`.split(' ')
+    const words = [
+      'node_modules/typescript/bin/tsc',
+      ...flags,
+      'packages/dht/network/src/libp2p/types.ts'
+    ]
     const { stdout, status } = spawnSync(process.execPath, words, { cwd: root, encoding: 'utf8' })
     assert.deepEqual([stdout, status], ['', 0])
   }

@@ -5,7 +5,13 @@ import { circuitRelayServer, circuitRelayTransport } from '@libp2p/circuit-relay
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { gossipsub } from '@libp2p/gossipsub'
 import { identify, identifyPush } from '@libp2p/identify'
-import { type IdentifyResult, KEEP_ALIVE, type Libp2p, type ServiceMap, type Stream } from '@libp2p/interface'
+import {
+  type IdentifyResult,
+  KEEP_ALIVE,
+  type Libp2p,
+  type ServiceMap,
+  type Stream
+} from '@libp2p/interface'
 import { kadDHT, passthroughMapper } from '@libp2p/kad-dht'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { PING_PROTOCOL, ping } from '@libp2p/ping'
@@ -144,7 +150,10 @@ function testPeers(start: Start): void {
     await peer.handle('/ipfs/id/1.0.0', () => {})
     await node.handle(ECHO, echo)
     const texts = [...'abcdefgh'].map((letter) => letter.repeat(200_000))
-    assert.deepEqual(await Promise.all(texts.map((text) => say(peer, node.getMultiaddrs(), text))), texts)
+    assert.deepEqual(
+      await Promise.all(texts.map((text) => say(peer, node.getMultiaddrs(), text))),
+      texts
+    )
   })
 }
 
@@ -152,7 +161,8 @@ function testServices(start: Start): void {
   it('gossips with a peer that has many protocols', async (t) => {
     const services = { pubsub: gossipsub() }
     const [node, peer] = [await start(t, { services }), await stock(t, { services })]
-    for (let at = 0; at < 40; at++) await peer.handle(`/chain/requests/blocks_by_range_${at}/1/snappy`, echo)
+    for (let at = 0; at < 40; at++)
+      await peer.handle(`/chain/requests/blocks_by_range_${at}/1/snappy`, echo)
     const received: number[] = []
     peer.services.pubsub.addEventListener('message', ({ detail }) => received.push(...detail.data))
     for (const one of [node, peer]) one.services.pubsub.subscribe('news')
@@ -176,7 +186,11 @@ function testServices(start: Start): void {
       selectors: { test: () => 0 }
     })
     const options = { services: { records } }
-    const [node, writer, key] = [await start(t, options), await stock(t, options), Buffer.from('/test/key')]
+    const [node, writer, key] = [
+      await start(t, options),
+      await stock(t, options),
+      Buffer.from('/test/key')
+    ]
     await meet(node, writer)
     await until(async () => (await writer.peerStore.get(node.peerId)).tags.has('kad-peer'))
     await writer.contentRouting.put(key, Uint8Array.of(7))
@@ -198,7 +212,10 @@ function testServices(start: Start): void {
     it(`is the ${role} of a circuit relay`, async (t) => {
       const as = (name: string): Start => (name === role ? start : stock)
       const relay = await as('relay')(t, { services: { relay: circuitRelayServer() } })
-      const [circuit, transports] = [`${relay.getMultiaddrs()[0]}/p2p-circuit`, [circuitRelayTransport()]]
+      const [circuit, transports] = [
+        `${relay.getMultiaddrs()[0]}/p2p-circuit`,
+        [circuitRelayTransport()]
+      ]
       const listener = await as('listener')(t, { transports, listen: [circuit] })
       const dialler = await as('dialler')(t, { transports })
       await listener.handle(ECHO, echo, LIMITED)

@@ -20,7 +20,11 @@ import { startNode } from './nodes.ts'
 
 const FILE = randomBytes(6_000_000)
 
-async function start(t: TestContext, options: CreateNodeOptions = {}, ofVisitors: CreateNodeOptions = {}) {
+async function start(
+  t: TestContext,
+  options: CreateNodeOptions = {},
+  ofVisitors: CreateNodeOptions = {}
+) {
   const home = await startNode(t, { n: 1, ...options })
   const visitor = () =>
     startNode(t, { n: 1, visitor: true, bootstrap: home.addresses(), ...options, ...ofVisitors })
@@ -40,7 +44,8 @@ async function socketOf(swarm: Swarm): Promise<SwarmSocket> {
   return (await once(swarm, 'peer'))[0]
 }
 
-const connectionsOf = (node: HalleyNode, peer: HalleyNode) => node.libp2p.getConnections(peer.libp2p.peerId)
+const connectionsOf = (node: HalleyNode, peer: HalleyNode) =>
+  node.libp2p.getConnections(peer.libp2p.peerId)
 
 test('a socket works with pipeline, for await and it-pipe, and each direction ends separately', async (t) => {
   const { connect } = await start(t, { secrets: ['the secret of this cluster, long enough'] })
@@ -69,7 +74,10 @@ test('a socket works with pipeline, for await and it-pipe, and each direction en
     const shout = async function* (source: AsyncIterable<Buffer>) {
       for await (const chunk of source) yield String(chunk).toUpperCase()
     }
-    const written = pipe([new Uint8ArrayList(Buffer.from('a'), Buffer.from('b')), Buffer.from('c')], near)
+    const written = pipe(
+      [new Uint8ArrayList(Buffer.from('a'), Buffer.from('b')), Buffer.from('c')],
+      near
+    )
     const [answer] = await Promise.all([pipe(near, text), written, pipe(far, shout, far)])
     assert.equal(answer, 'ABC')
   }
@@ -77,7 +85,10 @@ test('a socket works with pipeline, for await and it-pipe, and each direction en
     const { near, far } = await connect()
     near.write('more than the reader wants')
     for await (const _ of far) break
-    await assert.rejects(text(near), { code: 'ECONNRESET', message: 'the peer has closed the socket' })
+    await assert.rejects(text(near), {
+      code: 'ECONNRESET',
+      message: 'the peer has closed the socket'
+    })
   }
 })
 
@@ -102,7 +113,8 @@ test('a cut is an error at both ends, even without a listener, and a new socket 
     near.write('a part')
     await once(far, 'data')
     const next = Promise.all(swarms.map(socketOf))
-    for (const connection of connectionsOf(ann, ben)) void connection[how](new Error('a test') as never)
+    for (const connection of connectionsOf(ann, ben))
+      void connection[how](new Error('a test') as never)
     await until(() => near.closed && far.closed)
     for (const socket of [near, far])
       assert.deepEqual([Object(socket.errored).code, socket.readableEnded], ['ECONNRESET', false])
@@ -120,7 +132,9 @@ test('leave and stop deliver what was written, and only `end` makes that a clean
     const loop = async () => {
       // This reader is slow, and answers.
       for await (const chunk of far)
-        await new Promise((resolve) => far.write('ok', () => setImmediate(resolve, chunks.push(chunk))))
+        await new Promise((resolve) =>
+          far.write('ok', () => setImmediate(resolve, chunks.push(chunk)))
+        )
     }
     const outcome = await loop().then(
       () => 'end',
@@ -209,7 +223,10 @@ for (const [route, ofVisitors] of Object.entries({ direct: {}, relayed: { listen
     await once(connectionsOf(ben, ann)[0]!, 'close', { signal: AbortSignal.timeout(25_000) })
     // A redial would begin at once, and a probe after 250 ms.
     await pause(2_000)
-    assert.deepEqual([opened, connectionsOf(ben, ann).length, connectionsOf(ben, home).length], [1, 0, 1])
+    assert.deepEqual(
+      [opened, connectionsOf(ben, ann).length, connectionsOf(ben, home).length],
+      [1, 0, 1]
+    )
   })
 
 test('visiting nodes that have joined no swarm still restore a relayed connection', async (t) => {

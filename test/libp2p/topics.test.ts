@@ -36,7 +36,12 @@ test('topics serve provide and findProviders, with addresses that any libp2p nod
 
 test('a node that nobody can dial announces a relay, even right after its start', async (t) => {
   const home = await startNode(t, { n: 1, contentRouting: true })
-  const hidden = await startNode(t, { n: 1, visitor: true, listen: [], bootstrap: home.addresses() })
+  const hidden = await startNode(t, {
+    n: 1,
+    visitor: true,
+    listen: [],
+    bootstrap: home.addresses()
+  })
   await hidden.topics.announce(cid.multihash.bytes)
   const [peer] = await home.topics.find(cid.multihash.bytes)
   assert.match(String(peer?.multiaddrs), /p2p-circuit/)
@@ -91,11 +96,15 @@ test('contentRouting.put fails unless a service stores the record', async (t) =>
   const record = [Buffer.from('/test/key'), Uint8Array.of(7)] as const
   for (const contentRouting of [false, true]) {
     const { libp2p } = await startNode(t, { contentRouting })
-    await assert.rejects(libp2p.contentRouting.put(...record), { name: 'UnsupportedOperationError' })
+    await assert.rejects(libp2p.contentRouting.put(...record), {
+      name: 'UnsupportedOperationError'
+    })
   }
   const put = t.mock.fn(async () => {})
   const services = { records: () => ({ [contentRoutingSymbol]: { put } }) }
-  await (await startNode(t, { contentRouting: true, services })).libp2p.contentRouting.put(...record)
+  await (await startNode(t, { contentRouting: true, services })).libp2p.contentRouting.put(
+    ...record
+  )
   assert.equal(put.mock.callCount(), 1)
 })
 
@@ -121,7 +130,10 @@ test('a node on loopback whose server in the LAN does not relay is announced, wi
   const laptop = await startNode(t, { n: 1, visitor: true, bootstrap: byName(server.addresses()) })
   await laptop.topics.announce('chat')
   assert.equal((await server.topics.find('chat')).length, 1)
-  assert.match(warn.mock.calls.map((call) => call.arguments).join(), /other machines cannot dial this node/)
+  assert.match(
+    warn.mock.calls.map((call) => call.arguments).join(),
+    /other machines cannot dial this node/
+  )
 })
 
 test("a failed lookup of the server's name is logged, and the node announces itself all the same", async (t) => {
@@ -129,7 +141,10 @@ test("a failed lookup of the server's name is logged, and the node announces its
   const server = await startNode(t, { n: 1 })
   const laptop = await startNode(t, { n: 1, visitor: true, bootstrap: byName(server.addresses()) })
   await laptop.topics.announce('chat')
-  assert.equal(laptop.logged('dns-lookup-failed')[0]?.message, 'cannot look up localhost: EAI_AGAIN')
+  assert.equal(
+    laptop.logged('dns-lookup-failed')[0]?.message,
+    'cannot look up localhost: EAI_AGAIN'
+  )
 })
 
 test('a node that cannot load its library for hole punching says so, and is reached through its relay', async (t) => {

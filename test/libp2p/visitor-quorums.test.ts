@@ -16,7 +16,10 @@ test('a visiting node with the default quorum works with a single server, and no
   await until(() => swarms.every(({ peers }) => peers.size === 1))
   for (const node of [home, ann, ben]) {
     const { problems, cluster } = node.status()
-    assert.deepEqual([node.logged('quorum-differs'), problems, cluster?.misfit], [[], [], undefined])
+    assert.deepEqual(
+      [node.logged('quorum-differs'), problems, cluster?.misfit],
+      [[], [], undefined]
+    )
   }
 })
 
@@ -49,6 +52,9 @@ test('homes with different grace times both warn of it, and still work together'
   )
   const odd = await startNode(t, short)
   await until(() => [home, odd].every((node) => node.logged('grace-differs').length > 0))
-  assert.match(JSON.stringify(home.logged('grace-differs')), /3600000 ms, and this node one of 604800000 ms/)
+  assert.match(
+    JSON.stringify(home.logged('grace-differs')),
+    /3600000 ms, and this node one of 604800000 ms/
+  )
   await until(() => odd.status().peers >= 2)
 })

@@ -20,11 +20,15 @@ export async function check(world: World): Promise<Result[]> {
     const { failure, ...verdict } = compare(history, trace)
     const loss = findLoss(history, trace)
     if (!failure && !loss) return { seed: world.seed, history, ...verdict }
-    const expected = new Set(failure?.expected.map((one) => (typeof one === 'string' ? one : showSeen(one))))
+    const expected = new Set(
+      failure?.expected.map((one) => (typeof one === 'string' ? one : showSeen(one)))
+    )
     const end = Math.min(failure?.at ?? Infinity, loss?.at ?? Infinity)
     const lines = [
       `--seed ${world.seed} --history ${history.number}: ${show(history.code ?? 'a plain value')}`,
-      ...trace.slice(0, end + 1).flatMap((entry, at) => showEntry(entry, trace[at + 1], at >= end - 1)),
+      ...trace
+        .slice(0, end + 1)
+        .flatMap((entry, at) => showEntry(entry, trace[at + 1], at >= end - 1)),
       ...(failure?.at === end ? [...expected].map((text) => `  the model expects ${text}`) : []),
       ...(loss ? [`  ${loss.at > end ? 'later, ' : ''}${loss.text}`] : [])
     ]
@@ -39,7 +43,9 @@ export async function shrink(world: World, failed: Result): Promise<Result> {
     ...history,
     steps: history.steps.toSpliced(from, count)
   })
-  const shorter = [Infinity, 4, 2, 1].flatMap((count) => history.steps.map((_, at) => without(at, count)))
+  const shorter = [Infinity, 4, 2, 1].flatMap((count) =>
+    history.steps.map((_, at) => without(at, count))
+  )
   const histories = shorter.map((one, number) => ({ ...one, number }))
   const failing = (await check({ ...world, histories })).filter(({ failure }) => failure)
   const [shortest] = failing.sort((a, b) => a.history.steps.length - b.history.steps.length)
@@ -69,7 +75,9 @@ function showEntry(entry: Entry, next: Entry | undefined, isLast: boolean): stri
   if (entry.is === 'request') return `${where}: ${show(entry.request)} ${entry.error ?? ''}`
   if (entry.is === 'fault') return `${where}: ${entry.message}`
   if (entry.is !== 'seen') return `${where}: ${entry.is}`
-  return isLast || next?.is === 'heal' || next?.is === 'split' ? `  a get shows ${showSeen(entry.seen)}` : []
+  return isLast || next?.is === 'heal' || next?.is === 'split'
+    ? `  a get shows ${showSeen(entry.seen)}`
+    : []
 }
 
 function showSeen({ versions, isConflict }: Seen): string {

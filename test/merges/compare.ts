@@ -50,7 +50,8 @@ function comparePlain(trace: readonly Entry[]): Verdict {
     if (entry.is === 'split') sides = Array(entry.sides).fill(sides[0])
     if (entry.is === 'heal') sides = [settleWrites(sides.flat())]
     if (entry.is === 'request' && entry.request.do === 'save') read = sides[entry.side]!
-    if (entry.is === 'request') sides[entry.side] = serveWrite(sides[entry.side]!, entry.request, at, read)
+    if (entry.is === 'request')
+      sides[entry.side] = serveWrite(sides[entry.side]!, entry.request, at, read)
     if (entry.is !== 'seen') continue
     const expected = seenOfWrites(sides[entry.side]!)
     const hasValue =
@@ -121,7 +122,8 @@ function compareObject(first: Code, trace: readonly Entry[], outcomes: Set<Outco
       if (typeof result === 'string') return result === error ? [{ sides, saved }] : []
       if (error) return []
       const results = calm(result, 0)
-      if (live.length > 1 && request.do === 'update') outcomes.add('update changed the last sibling')
+      if (live.length > 1 && request.do === 'update')
+        outcomes.add('update changed the last sibling')
       if (live.length > 1 && request.do === 'resolve') outcomes.add('context resolved a conflict')
       if (live.length > 1 && request.do === 'deploy' && results[0]!.length === 1)
         outcomes.add('deploy resolved a conflict')
@@ -133,7 +135,8 @@ function compareObject(first: Code, trace: readonly Entry[], outcomes: Set<Outco
       possible = possible.slice(0, POSSIBILITIES)
       for (const rule of applied) outcomes.add(rule)
     }
-    if (ofClass && entry.is === 'request' && entry.request.do === 'deploy') ofClass = entry.request.code
+    if (ofClass && entry.is === 'request' && entry.request.do === 'deploy')
+      ofClass = entry.request.code
   }
   return { outcomes }
 }
@@ -150,7 +153,9 @@ function orderOf(expected: Seen, seen: Seen): number[] | undefined {
   const order: number[] = []
   const versions = withAllTimers(expected)
   for (const version of withAllTimers(seen))
-    order.push(versions.findIndex((one, at) => !order.includes(at) && isDeepStrictEqual(one, version)))
+    order.push(
+      versions.findIndex((one, at) => !order.includes(at) && isDeepStrictEqual(one, version))
+    )
   return order.includes(-1) ? undefined : order
 }
 

@@ -2,4 +2,5 @@
 import { test } from 'node:test'
 import { assertAgreement, SAMPLE } from './agreement.ts'
 
-test('the test network agrees with the model on each kind of merge', (t) => assertAgreement(t, SAMPLE))
+test('the test network agrees with the model on each kind of merge', (t) =>
+  assertAgreement(t, SAMPLE))

@@ -116,12 +116,22 @@ function drawCode(prng: Prng, hasClasses: boolean): Code {
 
 function nextCode(prng: Prng, old: Code): Code {
   const code = { ...old, edition: old.edition + 1, upgrade: 'none' } as const
-  const edit = prng.pick(['none', 'constant', 'total', 'picky', 'fields', 'fields', 'merge'] as const)
+  const edit = prng.pick([
+    'none',
+    'constant',
+    'total',
+    'picky',
+    'fields',
+    'fields',
+    'merge'
+  ] as const)
   if (edit === 'merge') return { ...code, merge: old.merge === 'none' ? 'union' : old.merge }
   if (edit === 'picky' && old.isClass) return code
   if (edit !== 'fields') return { ...code, upgrade: edit }
   if (!old.isTyped) return { ...code, isTyped: true }
-  return old.rename === 'none' ? { ...code, rename: prng.pick(['declared', 'byHand'] as const) } : code
+  return old.rename === 'none'
+    ? { ...code, rename: prng.pick(['declared', 'byHand'] as const) }
+    : code
 }
 
 /** Each history has only some subjects, so that these meet often. */
@@ -141,7 +151,11 @@ function objectRequests(prng: Prng, first: Code): (place: Place) => Request {
   function drawTimer({ beat, step }: Place): Change {
     const name = prng.pick(names)
     if (prng.chance(0.25)) return { do: 'clearTimer', name }
-    return { do: 'setTimer', name, at: timeOf(beat + prng.pick([0, 1, 1, 1, 1, 2, 3]), OFFSETS.ticks + step) }
+    return {
+      do: 'setTimer',
+      name,
+      at: timeOf(beat + prng.pick([0, 1, 1, 1, 1, 2, 3]), OFFSETS.ticks + step)
+    }
   }
 
   function drawChange({ beat, step }: Place): Change {
@@ -154,9 +168,21 @@ function objectRequests(prng: Prng, first: Code): (place: Place) => Request {
     if (!code.isTyped || !prng.chance(fields))
       return prng.chance(0.4) ? { do: 'increment' } : { do: 'note', text: `note ${step}` }
     const [key, amount] = [prng.pick(['a', 'b']), 100 * step + prng.below(2) * 10_000]
-    const what = prng.pick(['add', 'add', 'title', 'best', 'tag', 'tag', 'untag', 'stock', 'drop'] as const)
+    const what = prng.pick([
+      'add',
+      'add',
+      'title',
+      'best',
+      'tag',
+      'tag',
+      'untag',
+      'stock',
+      'drop'
+    ] as const)
     if (what === 'stock') return { do: what, key, amount }
-    return what === 'add' || what === 'title' || what === 'best' ? { do: what, amount } : { do: what, key }
+    return what === 'add' || what === 'title' || what === 'best'
+      ? { do: what, amount }
+      : { do: what, key }
   }
 
   return (place) => {
@@ -170,7 +196,9 @@ function objectRequests(prng: Prng, first: Code): (place: Place) => Request {
     }
     if (prng.chance(restores)) {
       // One side of a partition restores, and not from what another has written meanwhile.
-      const isRival = [restored, saved].some((one) => one?.sides === place.sides && one.side !== place.side)
+      const isRival = [restored, saved].some(
+        (one) => one?.sides === place.sides && one.side !== place.side
+      )
       if (savedEdition === code.edition && !isRival && prng.chance(isApart ? 0.8 : 0.3)) {
         restored = place
         return { do: 'restore' }

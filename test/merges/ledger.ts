@@ -70,5 +70,9 @@ const tracesIn = ({ versions }: Seen) => new Set(versions.flatMap(tracesOf))
 function tracesOf({ value }: SeenVersion): string[] {
   if (typeof value === 'string') return [value]
   const { tags = [], items = [] } = value as { tags?: string[]; items?: [string, number][] }
-  return [...value.notes, ...tags.map((key) => `tag ${key}`), ...items.map(([key]) => `stock ${key}`)]
+  return [
+    ...value.notes,
+    ...tags.map((key) => `tag ${key}`),
+    ...items.map(([key]) => `stock ${key}`)
+  ]
 }

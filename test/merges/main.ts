@@ -22,7 +22,8 @@ for (let seed = first; seed < first + count; seed++) {
   const world = drawWorld(seed, only)
   for (const result of await check(world)) {
     results.push(result)
-    if (result.failure) console.log(`${(values.shrink ? await shrink(world, result) : result).failure}\n`)
+    if (result.failure)
+      console.log(`${(values.shrink ? await shrink(world, result) : result).failure}\n`)
   }
 }
 

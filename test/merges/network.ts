@@ -21,7 +21,12 @@ import { sourceOf } from './programs.ts'
 export type Entry = { readonly beat: number } & (
   | { readonly is: 'split'; readonly sides: number }
   | { readonly is: 'heal' }
-  | { readonly is: 'request'; readonly side: number; readonly request: Request; readonly error?: string }
+  | {
+      readonly is: 'request'
+      readonly side: number
+      readonly request: Request
+      readonly error?: string
+    }
   /** The beat's timers have run on this side, and its lifetimes have ended. */
   | { readonly is: 'ticks'; readonly side: number }
   | { readonly is: 'seen'; readonly side: number; readonly seen: Seen }
@@ -39,7 +44,8 @@ export async function runWorld({ seed, beats, histories }: World): Promise<Entry
   const clients = histories.map((history) => new Client(network, history))
   for (const client of clients) await client.begin()
 
-  const nodesOf = (sites: readonly number[]) => network.nodes.filter((_, at) => sites.includes(at >> 1))
+  const nodesOf = (sites: readonly number[]) =>
+    network.nodes.filter((_, at) => sites.includes(at >> 1))
   async function advanceTo(time: number) {
     assert.ok(network.time <= time, `a phase took ${network.time - time} ms too long`)
     await network.advance(time - network.time)
@@ -138,14 +144,18 @@ class Client {
       )
       return `${live.map(({ version }) => version).sort()}`
     })
-    if (new Set(names).size > 1) this.trace.push({ beat, is: 'fault', message: 'the replicas differ' })
+    if (new Set(names).size > 1)
+      this.trace.push({ beat, is: 'fault', message: 'the replicas differ' })
   }
 
   async #send(node: TestNode, request: Request): Promise<unknown> {
     const key = this.#key
     switch (request.do) {
       case 'put':
-        return node.put(key, { value: request.value, ...(request.hasContext && { context: this.#context! }) })
+        return node.put(key, {
+          value: request.value,
+          ...(request.hasContext && { context: this.#context! })
+        })
       case 'create':
         return node.put(key, { code: await this.#textOf(request.code), ifAbsent: true })
       case 'deploy':
@@ -163,7 +173,10 @@ class Client {
     if (request.do === 'resolve')
       return node.put(key, { value, update: true, context: (await node.get(key)).context })
     if (!this.history.code?.isClass) return node.put(key, { value, update: true })
-    const instance = node.object<Record<'apply' | 'ask', (changes: unknown) => void>>(this.#name, 'one')
+    const instance = node.object<Record<'apply' | 'ask', (changes: unknown) => void>>(
+      this.#name,
+      'one'
+    )
     return value.answers ? instance.ask(value.changes) : instance.apply(value.changes)
   }
 
@@ -192,7 +205,8 @@ class Client {
     const shown = result.siblings ?? [{ value: result.value, version: result.version! }]
     // A get leaves out a write whose upgrade has thrown.
     const hashes = shown.map(({ version }) => stored.get(version)?.codeHash)
-    const held = this.#network.replicas(this.#key).find((replica) => replica.node === node.id)?.versions ?? []
+    const held =
+      this.#network.replicas(this.#key).find((replica) => replica.node === node.id)?.versions ?? []
     const behind = held.flatMap(({ state, version, codeHash, expiresAt = Infinity }) => {
       const isLive = state && stored.has(version) && expiresAt > this.#network.time
       return isLive && !hashes.includes(codeHash) ? { value: state, version } : []
@@ -212,10 +226,15 @@ class Client {
       }
     })
     try {
-      assert.deepEqual(sorted(result.value), versions.at(-1)!.value, 'the value is not the last sibling')
+      assert.deepEqual(
+        sorted(result.value),
+        versions.at(-1)!.value,
+        'the value is not the last sibling'
+      )
       return { versions, isConflict: false }
     } catch (error) {
-      if (error instanceof HalleyError && error.code === 'CONFLICT') return { versions, isConflict: true }
+      if (error instanceof HalleyError && error.code === 'CONFLICT')
+        return { versions, isConflict: true }
       throw error
     }
   }

@@ -44,7 +44,17 @@ async function verify({ model, without }: Check): Promise<Verdict> {
   await spin('-a')
   // Depth-first search is faster, but breadth-first search finds the shortest counterexample.
   const order = without === undefined ? [] : ['-DBFS']
-  await output('gcc', '-w', ...order, '-DSAFETY', '-DNOREDUCE', '-DMEMLIM=1024', '-o', 'pan', 'pan.c')
+  await output(
+    'gcc',
+    '-w',
+    ...order,
+    '-DSAFETY',
+    '-DNOREDUCE',
+    '-DMEMLIM=1024',
+    '-o',
+    'pan',
+    'pan.c'
+  )
   // -E: a model may come to rest anywhere.
   const report = await output('./pan', '-E', '-w22', '-m100000')
   const states = Number(/(\S+) states, stored/.exec(report)?.[1])
@@ -64,7 +74,8 @@ function report(
 ): boolean {
   const isExpected = (without === undefined) === (counterexample === undefined)
   const name = without === undefined ? model : `${model} without ${without}`
-  const found = counterexample === undefined ? `holds in all ${states} states` : 'has a counterexample'
+  const found =
+    counterexample === undefined ? `holds in all ${states} states` : 'has a counterexample'
   console.log(`${isExpected ? 'ok    ' : 'FAILED'} ${name} ${found}`)
   if (counterexample !== undefined && (showsSteps || !isExpected))
     console.log(`${counterexample.steps}\nviolated: ${counterexample.assertion}`)
@@ -74,7 +85,9 @@ function report(
 requireInstalled([program('spin'), program('gcc', 'gcc libc6-dev')])
 
 const [model, safeguard] = process.argv.slice(2)
-const models = (await readdir(import.meta.dirname)).flatMap((file) => /^(.+)\.pml$/.exec(file)?.[1] ?? [])
+const models = (await readdir(import.meta.dirname)).flatMap(
+  (file) => /^(.+)\.pml$/.exec(file)?.[1] ?? []
+)
 if (model !== undefined && !models.includes(model))
   fail(`there is no model "${model}", only ${models.join(', ')}`)
 const all = (await Promise.all((model === undefined ? models : [model]).map(checksOf))).flat()

@@ -136,7 +136,8 @@ export class Application {
   async announce(nodes: readonly TestNode[]): Promise<void> {
     this.#topics = ['lobby', `meeting ${this.#beat}`]
     for (const topic of this.#topics)
-      for (const node of nodes) await this.#init.ledger.attempt(topic, () => node.topics.announce(topic))
+      for (const node of nodes)
+        await this.#init.ledger.attempt(topic, () => node.topics.announce(topic))
   }
 
   /** Checks that the nodes find each other, and withdraws their announcements. */
@@ -184,7 +185,8 @@ export class Application {
     const { network, ledger } = this.#init
     const [key, value] = [`order/${beat}`, padded(beat)]
     this.#orders.push({ key, at: network.now })
-    if (await ledger.attempt(key, () => node.put(key, { value }))) ledger.expect(key, valueAt(key), { value })
+    if (await ledger.attempt(key, () => node.put(key, { value })))
+      ledger.expect(key, valueAt(key), { value })
     for (
       let old = this.#orders[0];
       old !== undefined && old.at <= network.now - STAGE;
@@ -213,14 +215,22 @@ export class Application {
 
   async #reminder(node: TestNode, beat: number): Promise<void> {
     const key = `reminder/${beat}`
-    await this.#endsAfter(STAGE, key, () => node.put(key, { code: REMINDER }), valueAt(key), 'waiting')
+    await this.#endsAfter(
+      STAGE,
+      key,
+      () => node.put(key, { code: REMINDER }),
+      valueAt(key),
+      'waiting'
+    )
   }
 
   async #call(node: TestNode, beat: number): Promise<void> {
     const { ledger } = this.#init
     const id = String(beat % REGULARS)
     const read = async (at: TestNode) => (await at.object<Account>('account', id).read()).calls
-    const account = node.as(`user ${beat}`).object<Account>('account', id, { address: addressOf(beat) })
+    const account = node
+      .as(`user ${beat}`)
+      .object<Account>('account', id, { address: addressOf(beat) })
     const isDone = await ledger.attempt(`account/${id}`, () => account.add())
     ledger.count(`the calls of account/${id}`, read, isDone)
   }
@@ -229,7 +239,8 @@ export class Application {
     // A group keeps a record for each receiver and each group that sends to it. With many receivers, those would take months to reach their number.
     const account = '0'
     const ticket = (at: TestNode) => at.object<Ticket>('ticket', String(beat))
-    const credits = async (at: TestNode) => (await at.object<Account>('account', account).read()).credits
+    const credits = async (at: TestNode) =>
+      (await at.object<Account>('account', account).read()).credits
     const read = async (at: TestNode) => (await ticket(at).read()) ?? undefined
     const isDone = await this.#endsAfter(
       STAGE,
@@ -269,11 +280,18 @@ export class Application {
   }
 
   /** Creates something that a timer deletes. */
-  async #endsAfter(ms: number, name: string, create: () => Promise<unknown>, read: Read, value: string) {
+  async #endsAfter(
+    ms: number,
+    name: string,
+    create: () => Promise<unknown>,
+    read: Read,
+    value: string
+  ) {
     const { network, ledger } = this.#init
     const from = network.now
     const isDone = await ledger.attempt(name, create)
-    if (isDone) ledger.expect(name, read, { value, until: from + ms, goneAt: network.now + ms + LATE_MS })
+    if (isDone)
+      ledger.expect(name, read, { value, until: from + ms, goneAt: network.now + ms + LATE_MS })
     return isDone
   }
 }

@@ -23,11 +23,15 @@ interface Visit {
 }
 
 /** @param isOutside whether an object belongs to the surroundings, whose references are not followed */
-export function takeCensus(roots: object, isOutside: (value: object) => boolean = () => false): Census {
+export function takeCensus(
+  roots: object,
+  isOutside: (value: object) => boolean = () => false
+): Census {
   using inspector = new Inspector()
   const census = new Map<string, number>()
   const seen = new Set<object>([roots, globalThis, process])
-  const isNew = (value: unknown): value is object => isObject(value) && !seen.has(value) && !isOutside(value)
+  const isNew = (value: unknown): value is object =>
+    isObject(value) && !seen.has(value) && !isOutside(value)
   // Breadth first, so that an object which several tables share counts for the one that is nearest to the roots.
   const queue: Visit[] = [{ object: roots, path: [], weight: 1 }]
   for (const visit of queue) {
@@ -63,13 +67,15 @@ function bytesOf(value: unknown): number {
 }
 
 function membersOf(object: object, inspector: Inspector): Member[] {
-  const unnamed = (values: Iterable<unknown>) => Array.from(values, (value): Member => [undefined, value])
+  const unnamed = (values: Iterable<unknown>) =>
+    Array.from(values, (value): Member => [undefined, value])
   if (ArrayBuffer.isView(object)) return []
   if (object instanceof Map) return unnamed([...object.keys(), ...object.values()])
   if (object instanceof Set) return unnamed(object)
   if (Array.isArray(object)) return unnamed(Object.values(object))
   if (object instanceof Promise) return unnamed(inspector.internalOf(object, '[[PromiseResult]]'))
-  if (object instanceof LruMap) return unnamed(inspector.privateFieldsOf(object).map(([, value]) => value))
+  if (object instanceof LruMap)
+    return unnamed(inspector.privateFieldsOf(object).map(([, value]) => value))
   // Getters are not called, because they may compute anything.
   const properties = Object.entries(Object.getOwnPropertyDescriptors(object)).map(
     ([name, { value }]): Member => [name, value]
@@ -78,7 +84,10 @@ function membersOf(object: object, inspector: Inspector): Member[] {
   if (kind === undefined || kind === Object) return unnamed(properties.map(([, value]) => value))
   const fields = [...properties, ...inspector.privateFieldsOf(object)]
   // The class leads to the variables of its module.
-  return [...fields.map(([name, value]): Member => [`${kind.name}.${name}`, value]), [undefined, kind]]
+  return [
+    ...fields.map(([name, value]): Member => [`${kind.name}.${name}`, value]),
+    [undefined, kind]
+  ]
 }
 
 /** Node's types lack the private fields. */
@@ -106,7 +115,9 @@ class Inspector implements Disposable {
 
   privateFieldsOf(object: object): Member[] {
     // Private getters have no value.
-    const fields = (this.#describe(object).privateProperties ?? []).filter(({ value }) => value !== undefined)
+    const fields = (this.#describe(object).privateProperties ?? []).filter(
+      ({ value }) => value !== undefined
+    )
     const values = this.#valuesOf(fields.map(({ value }) => value as Runtime.RemoteObject))
     return fields.map(({ name }, at) => [name, values[at]])
   }
@@ -128,7 +139,9 @@ class Inspector implements Disposable {
     return all.flatMap(({ description, object }) => {
       if (description === 'Global') return []
       const owner = description.match(/^Closure \((.+)\)$/)?.[1]
-      return Object.entries(object).map(([name, value]): Member => [owner ? `${owner}.${name}` : name, value])
+      return Object.entries(object).map(
+        ([name, value]): Member => [owner ? `${owner}.${name}` : name, value]
+      )
     })
   }
 
@@ -144,7 +157,9 @@ class Inspector implements Disposable {
 
   #valuesOf(remote: readonly Runtime.RemoteObject[]): unknown[] {
     if (remote.length === 0) return []
-    const given = remote.map(({ objectId, value }) => (objectId === undefined ? { value } : { objectId }))
+    const given = remote.map(({ objectId, value }) =>
+      objectId === undefined ? { value } : { objectId }
+    )
     this.#onTray('function (...values) { this.value = values }', given)
     return this.#tray.value as unknown[]
   }

@@ -25,7 +25,9 @@ describe('the census', () => {
       const census = takeCensus([leaky])
       return new Map([...census].map(([table, size]) => [`values in memory: ${table}`, size]))
     })
-    const tables = growthOf([early!], [late!]).map((finding) => finding.match(/: (.*) has grown/)?.[1])
+    const tables = growthOf([early!], [late!]).map(
+      (finding) => finding.match(/: (.*) has grown/)?.[1]
+    )
     assert.deepEqual(tables.sort(), [
       'Leaky.#byKey',
       'Leaky.#byPeer',
@@ -44,7 +46,10 @@ describe('the census', () => {
       await nodes[0].watch(`key ${at}`).next()
     }
     await network.advance('1s')
-    const findings = growthOf([before], [new Map([...memoryOf(assembly), ...diskOf(assembly)])]).join('\n')
+    const findings = growthOf(
+      [before],
+      [new Map([...memoryOf(assembly), ...diskOf(assembly)])]
+    ).join('\n')
     assert.match(findings, /Topics\.#announcements/)
     assert.match(findings, /WatchedKeys\.#/)
     assert.match(findings, /bytes on disk: copies of/)
@@ -58,15 +63,18 @@ test('the ledger reports lost writes, returns, wrong counts, and failures withou
     () => network.now,
     (finding) => findings.push(finding)
   )
-  const reader = (key: string) => async (node: TestNode) => (await node.get<number>(key)).value as number
+  const reader = (key: string) => async (node: TestNode) =>
+    (await node.get<number>(key)).value as number
   for (const key of ['kept', 'deleted', 'expired', 'count']) await nodes[0].put(key, { value: 2 })
   ledger.expect('kept', reader('kept'), { value: 2 })
   ledger.expect('lost', reader('lost'), { value: 2 })
   ledger.expect('deleted', reader('deleted'), { value: undefined })
   ledger.expect('expired', reader('expired'), { value: 2, until: network.now, goneAt: network.now })
   ledger.count('too few', reader('count'), true)
-  for (const isAcknowledged of [true, true, true]) ledger.count('too many', reader('count'), isAcknowledged)
-  for (const isAcknowledged of [true, false, false]) ledger.count('possible', reader('count'), isAcknowledged)
+  for (const isAcknowledged of [true, true, true])
+    ledger.count('too many', reader('count'), isAcknowledged)
+  for (const isAcknowledged of [true, false, false])
+    ledger.count('possible', reader('count'), isAcknowledged)
   await ledger.audit(nodes, createPrng('audit'))
   nodes[1].crash()
   assert.equal(await ledger.attempt('late', () => nodes[1].get('kept')), false)

@@ -46,7 +46,11 @@ export class Ledger {
     }
   }
 
-  expect(name: string, read: Read, { value, since = 0, until = Infinity, goneAt = Infinity }: Life): void {
+  expect(
+    name: string,
+    read: Read,
+    { value, since = 0, until = Infinity, goneAt = Infinity }: Life
+  ): void {
     this.#audits.set(name, async (node) => {
       const from = this.#now()
       const found = await read(node)
@@ -93,6 +97,7 @@ export class Ledger {
 
 function mismatch(name: string, found: unknown, expected: unknown): string | undefined {
   if (isDeepStrictEqual(found, expected)) return undefined
-  if (expected === undefined) return `something that has ended is back: ${name} is ${inspect(found)}`
+  if (expected === undefined)
+    return `something that has ended is back: ${name} is ${inspect(found)}`
   return `an acknowledged write is lost: ${name} is ${inspect(found)}, and not ${inspect(expected)}`
 }

@@ -59,7 +59,10 @@ export function diskOf({ simulation }: Assembly): Figures {
     if (!isUp) continue
     for (const key of disk.keys()) {
       const { record, local } = disk.copy(key)
-      add(`copies of ${key.match(/[a-z]+/)}`, key.length + encodeRecord(record).length + (local?.length ?? 0))
+      add(
+        `copies of ${key.match(/[a-z]+/)}`,
+        key.length + encodeRecord(record).length + (local?.length ?? 0)
+      )
     }
     for (const keys of disk.hints().values()) for (const key of keys) add('hints', key.length)
     for (const debt of disk.debts()) add('debts', JSON.stringify(debt).length)
@@ -79,7 +82,14 @@ const SIMULATOR = new Set(['World', 'Host', 'Disk', 'SimulatedOrderDisk', 'Time'
 
 /** The cores, classes, topics, health checks and logs of the nodes that have never restarted. */
 export function memoryOf({ network, simulation, nodeParts, logs, sandbox }: Assembly): Figures {
-  const surroundings = new Set<object>([network, network.nodes, simulation, nodeParts, logs, sandbox])
+  const surroundings = new Set<object>([
+    network,
+    network.nodes,
+    simulation,
+    nodeParts,
+    logs,
+    sandbox
+  ])
   const census = takeCensus(
     VETERANS.map((node) => [simulation.cores(node), nodeParts.get(node), logs.get(node)]),
     (value) =>

@@ -112,11 +112,17 @@ class Month {
       (finding) => this.#report(finding)
     )
     const hasWorkflows = settings.network !== 'open'
-    this.#application = new Application({ network, ledger: this.#ledger, prng: this.#prng, hasWorkflows })
+    this.#application = new Application({
+      network,
+      ledger: this.#ledger,
+      prng: this.#prng,
+      hasWorkflows
+    })
     time.maySkip = () => this.#isResting
     simulation.listen((event) => {
       if (event.type === 'threw') this.#report(`${event.node} has thrown: ${event.error}`)
-      if (event.type === 'broken') this.#report(`an invariant of ${event.node} is broken: ${event.message}`)
+      if (event.type === 'broken')
+        this.#report(`an invariant of ${event.node} is broken: ${event.message}`)
       if (event.type === 'sent' && !this.#isResting) this.#traffic.add(event.message)
     })
   }
@@ -205,7 +211,8 @@ class Month {
       Math.min(this.#assembly.network.time - HOUR, sweptSince - SHIFT_MS),
       this.#assembly
     )
-    if (expired > 0) this.#report(`${expired} copies hold a value that expired more than an hour ago`)
+    if (expired > 0)
+      this.#report(`${expired} copies hold a value that expired more than an hour ago`)
   }
 
   #endFault(): void {

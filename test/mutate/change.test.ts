@@ -68,6 +68,9 @@ describe('a change', () => {
       'test/second.test.ts': 'second',
       LICENSE: ''
     }
-    assert.deepEqual(Object.fromEntries(Object.keys(expected).map((file) => [file, testsOf(file)])), expected)
+    assert.deepEqual(
+      Object.fromEntries(Object.keys(expected).map((file) => [file, testsOf(file)])),
+      expected
+    )
   })
 })

@@ -29,8 +29,12 @@ export interface Copy {
 
 /** Copies the files of the current folder. The copy of a checkout always has the same path, which is the key of Node's compile cache. */
 export function copyCheckout(files: readonly string[]): Copy {
-  const folder = join(realpathSync(tmpdir()), `halley-mutants-${hash('sha256', process.cwd()).slice(0, 8)}`)
-  if (existsSync(folder)) throw new Error(`This checkout is already being mutated. If not, remove ${folder}`)
+  const folder = join(
+    realpathSync(tmpdir()),
+    `halley-mutants-${hash('sha256', process.cwd()).slice(0, 8)}`
+  )
+  if (existsSync(folder))
+    throw new Error(`This checkout is already being mutated. If not, remove ${folder}`)
   mkdirSync(folder)
   const janitor = spawn(process.execPath, [import.meta.filename, folder], {
     detached: true,
@@ -38,7 +42,8 @@ export function copyCheckout(files: readonly string[]): Copy {
   })
   const exited = once(janitor, 'exit')
   for (const path of [...files, 'dist', 'node_modules/.bin'])
-    if (existsSync(path)) cpSync(path, join(folder, path), { recursive: true, verbatimSymlinks: true })
+    if (existsSync(path))
+      cpSync(path, join(folder, path), { recursive: true, verbatimSymlinks: true })
   if (existsSync('node_modules')) linkPackages('node_modules', folder)
   // Some tests ask git for the files of the checkout.
   execFileSync('git', ['init', '--quiet', folder])

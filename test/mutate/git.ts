@@ -30,7 +30,8 @@ export interface Range {
  * @throws Error if git does not know a commit
  */
 export function rangeOf(text?: string): Range {
-  const find = (...words: readonly string[]) => spawnSync('git', words, { encoding: 'utf8' }).stdout?.trim()
+  const find = (...words: readonly string[]) =>
+    spawnSync('git', words, { encoding: 'utf8' }).stdout?.trim()
   if (text === undefined) return { from: find('merge-base', 'HEAD', 'main') || 'HEAD' }
   const [from = '', to] = text.split('..')
   for (const name of to ? [from, to] : [from])
@@ -51,7 +52,10 @@ export function changedFiles({ from, to }: Range): string[] {
 export function changedLines({ from, to }: Range): Map<string, number[]> {
   const later = to ? linesSince(to) : undefined
   return new Map(
-    [...linesSince(from)].map(([file, lines]) => [file, [...lines.difference(later?.get(file) ?? new Set())]])
+    [...linesSince(from)].map(([file, lines]) => [
+      file,
+      [...lines.difference(later?.get(file) ?? new Set())]
+    ])
   )
 }
 
@@ -61,7 +65,17 @@ export function allLines(file: string): number[] {
 
 function linesSince(commit: string): Map<string, Set<number>> {
   const lines = new Map(untracked().map((file) => [file, new Set(allLines(file))]))
-  const diff = git('diff', '-U0', '-M', '-l0', '--no-color', '--no-ext-diff', '--no-prefix', commit, '--')
+  const diff = git(
+    'diff',
+    '-U0',
+    '-M',
+    '-l0',
+    '--no-color',
+    '--no-ext-diff',
+    '--no-prefix',
+    commit,
+    '--'
+  )
   for (const part of diff.split(/^diff --git /m)) {
     const file = /^\+\+\+ (.*?)\t?$/m.exec(part)?.[1]
     if (file === undefined || file === '/dev/null') continue

@@ -17,7 +17,8 @@ const STATIC =
 const WHOLE = /(?<!typeof )\bimport(?: |\(|\.meta\.resolve\()['"]([^'"\n]+)['"]/g
 const BESIDE =
   /new URL\(\s*['`]([^'`\n]*)['`],\s*import\.meta\.url|import\.meta\.dirname,\s*['`]([^'`\n]*)['`]/g
-const PATH = /(?<=['"`\s=])(?:\.\.?\/)*[\w-]+[./][\w./-]*(?:\$\{|(?![\w./*{!-]))|(?<=ROOT, ')\w+(?=')/g
+const PATH =
+  /(?<=['"`\s=])(?:\.\.?\/)*[\w-]+[./][\w./-]*(?:\$\{|(?![\w./*{!-]))|(?<=ROOT, ')\w+(?=')/g
 const PATTERN = /'((?:packages|sandbox|test|examples|benchmarks|docs)\/[^'\s]*[*{][^'\s]*)'/g
 /** A constant that only names a path counts as a name that is passed on. */
 const NAMED_PATH = /^export const (\w+) = \w+\(new URL\('([^']*)', import\.meta\.url\)\)$/gm
@@ -71,14 +72,18 @@ export class Graph {
   dependents(files: readonly string[]): Map<string, number> {
     const found = new Map(files.map((file) => [file, 0]))
     for (const [file, distance] of found)
-      for (const user of this.#users.get(file) ?? []) if (!found.has(user)) found.set(user, distance + 1)
+      for (const user of this.#users.get(file) ?? [])
+        if (!found.has(user)) found.set(user, distance + 1)
     return found
   }
 
   #addPackage(manifest: string): void {
     const { name, exports = {} } = JSON.parse(read(manifest) || '{}')
-    for (const [part, path] of Object.entries(typeof exports === 'string' ? { '.': exports } : exports))
-      if (typeof path === 'string') this.#entries.set(join(name, part), join(dirname(manifest), path))
+    for (const [part, path] of Object.entries(
+      typeof exports === 'string' ? { '.': exports } : exports
+    ))
+      if (typeof path === 'string')
+        this.#entries.set(join(name, part), join(dirname(manifest), path))
   }
 
   #parse(file: string): Module {

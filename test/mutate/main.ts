@@ -61,7 +61,8 @@ async function main(): Promise<void> {
   const { values: flags, positionals } = parseArgs({ allowPositionals: true, options: OPTIONS })
   if (flags.help) return console.log(USAGE)
   for (const name of ['minutes', 'sample'] as const)
-    if (!(Number(flags[name]) > 0)) throw new Error(`--${name} takes a number above 0, not "${flags[name]}"`)
+    if (!(Number(flags[name]) > 0))
+      throw new Error(`--${name} takes a number above 0, not "${flags[name]}"`)
   const budgetMs = Number(flags.minutes) * 60_000
 
   const calledIn = process.env.INIT_CWD ?? process.cwd()
@@ -74,7 +75,8 @@ async function main(): Promise<void> {
   const paths = positionals.filter((word) => !isRange(word)).map(fromRoot)
   if (flags.whole && paths.length === 0) throw new Error('--whole needs a file or a folder')
   const lines = linesToMutate(paths, files, flags.whole ? undefined : changedLines(range))
-  if (lines.size === 0) return console.log('The change has touched no code. Name a range, such as HEAD~3..')
+  if (lines.size === 0)
+    return console.log('The change has touched no code. Name a range, such as HEAD~3..')
 
   const named = flags.tests?.flatMap((name) => {
     const found = globSync(name.endsWith('.ts') ? name : `${name}/**/*.test.ts`, { cwd: calledIn })
@@ -95,7 +97,8 @@ async function main(): Promise<void> {
     process.chdir(copy.folder)
     process.env.NODE_COMPILE_CACHE ??= join(root, 'node_modules/.cache/halley')
     process.env.HALLEY_SAVES = join(copy.folder, 'saves')
-    const draw = ({ file, line, id }: Mutant) => hash('sha256', `${flags.seed} ${file} ${line} ${id}`)
+    const draw = ({ file, line, id }: Mutant) =>
+      hash('sha256', `${flags.seed} ${file} ${line} ${id}`)
     const drawn = new Map((await plant(lines, flags.text)).map((mutant) => [mutant, draw(mutant)]))
     const mutants = [...drawn.keys()].sort((a, b) => (drawn.get(a)! < drawn.get(b)! ? -1 : 1))
     const sources = new Set(mutants.map(({ file }) => file))
@@ -112,12 +115,16 @@ async function main(): Promise<void> {
         console.log(`caught ${describe(mutant)}\n    by ${verdict.by}`)
     }
     try {
-      const surveyUntil = named ? Number.POSITIVE_INFINITY : performance.now() + SURVEY_SHARE * budgetMs
+      const surveyUntil = named
+        ? Number.POSITIVE_INFINITY
+        : performance.now() + SURVEY_SHARE * budgetMs
       while (unused.length > 0 && performance.now() < surveyUntil) {
         const batch = trials.takeBatch(unused)
         console.log(`without mutants: ${batch.join(' ')}`)
         for (const { where, message } of await trials.survey(batch))
-          console.log(`Its file is left out, because this fails without a mutant: ${where}\n${message}`)
+          console.log(
+            `Its file is left out, because this fails without a mutant: ${where}\n${message}`
+          )
       }
       for (const mutant of mutants.slice(0, Number(flags.sample))) {
         if (verdicts.size > 0 && performance.now() > budgetMs) break
@@ -127,13 +134,20 @@ async function main(): Promise<void> {
         one.is === 'caught' ? [{ mutant, ...one }] : []
       )
       const doubtful = await trials.indivisible(caught.map(({ suspects }) => suspects))
-      for (const { mutant, suspects } of caught) if (!doubtful.isDisjointFrom(suspects)) await judge(mutant)
+      for (const { mutant, suspects } of caught)
+        if (!doubtful.isDisjointFrom(suspects)) await judge(mutant)
     } catch (error) {
       if (!interruption.signal.aborted) throw error
-      console.log('Interrupted. The tests that caught mutants have not been run again without them.')
+      console.log(
+        'Interrupted. The tests that caught mutants have not been run again without them.'
+      )
     }
-    const unreached = mutants.filter((one) => trials.reaching(one, testsOf.get(one.file)!).length === 0)
-    console.log(report({ verdicts, unreached, total: mutants.length, used: trials.surveyed.size, unused }))
+    const unreached = mutants.filter(
+      (one) => trials.reaching(one, testsOf.get(one.file)!).length === 0
+    )
+    console.log(
+      report({ verdicts, unreached, total: mutants.length, used: trials.surveyed.size, unused })
+    )
     const isClean = [...verdicts.values()].every(({ is }) => is === 'caught')
     process.exitCode = isClean && !interruption.signal.aborted ? 0 : 1
   } finally {

@@ -32,7 +32,12 @@ export async function plant(
   const { files, mutants } = await new Instrumenter(SILENT).instrument(
     [...lines].map(([name, own]) => ({ name, content: sources.get(name)!, mutate: rangesOf(own) })),
     // Most strings are messages, whose wording no test should assert. A pattern yields dozens of mutants, which would crowd out the others.
-    { plugins: null, legacyDecorators: false, ignorers: [], excludedMutations: ['StringLiteral', 'Regex'] }
+    {
+      plugins: null,
+      legacyDecorators: false,
+      ignorers: [],
+      excludedMutations: ['StringLiteral', 'Regex']
+    }
   )
   for (const { name, content } of files) if (!isText(name)) writeFileSync(name, content)
   return mutants
@@ -56,7 +61,10 @@ export async function plant(
 }
 
 /** The mutant is active in the processes that `action` starts. */
-export async function withMutant<T>({ id, file, text }: Mutant, action: () => Promise<T>): Promise<T> {
+export async function withMutant<T>(
+  { id, file, text }: Mutant,
+  action: () => Promise<T>
+): Promise<T> {
   const before = readFileSync(file)
   if (text) writeFileSync(file, text())
   process.env[INSTRUMENTER_CONSTANTS.ACTIVE_MUTANT_ENV_VARIABLE] = id

@@ -108,7 +108,10 @@ test('${name}', (t) => t.assert.ok(${name}))`
   it('leaves no mutant, copy or process behind when it is killed', async (t) => {
     const { folder, env } = endless(t)
     const program = mutate(t, folder, [], env)
-    await until(() => existsSync(env.PID) && readFileSync(env.PID, 'utf8') !== '', 'the mutant runs')
+    await until(
+      () => existsSync(env.PID) && readFileSync(env.PID, 'utf8') !== '',
+      'the mutant runs'
+    )
     await program.stop('SIGKILL')
     assert.equal(readFileSync(join(folder, 'src/flag.ts'), 'utf8'), 'export const isDone = true\n')
     const isRunning = () => {

@@ -21,7 +21,9 @@ export function nearestTests(
     .map((test) => {
       const { home, words } = partsOf(test)
       const likeness =
-        2 * words.intersection(own.words).size + Number(home === own.home) + Number(changed.has(test))
+        2 * words.intersection(own.words).size +
+        Number(home === own.home) +
+        Number(changed.has(test))
       return {
         test,
         likeness,

@@ -37,7 +37,9 @@ export function report({ verdicts, unreached, total, used, unused }: Outcome): s
     ...(places.length > 0 ? ['\nLines with code that none of the tests reaches:', ...places] : []),
     `\n${used} test files were used, in ${process.uptime().toFixed(0)} s${cpu ? `, with ${cpu.toFixed(0)} s of CPU` : ''}.`,
     ...(unused.length > 0
-      ? [`There was no time for ${unused.length} more, such as ${unused[0]}. Choose them with --tests.`]
+      ? [
+          `There was no time for ${unused.length} more, such as ${unused[0]}. Choose them with --tests.`
+        ]
       : []),
     `Of ${total} mutants, ${verdicts.size} were tried: ${count('caught')} caught, ${count('survived')} survived, ${count('unreached')} not reached`
   ].join('\n')

@@ -100,7 +100,8 @@ export class Trials {
       isLoading ||= tests.some((name) => loadings.includes(name))
       if (isLoading) {
         // A module runs only once, so the later files may depend on it too.
-        for (const { reached } of all.slice(loadedCount)) for (const id of ids) reached.set(id, 'all')
+        for (const { reached } of all.slice(loadedCount))
+          for (const id of ids) reached.set(id, 'all')
         if (ended) {
           loadedCount++
           isLoading = false
@@ -111,7 +112,10 @@ export class Trials {
       if (ended) current.tests.set(...ended)
       for (const id of ids) {
         const known = current.reached.get(id) ?? new Set()
-        current.reached.set(id, known === 'all' || tests.length === 0 ? 'all' : known.union(new Set(tests)))
+        current.reached.set(
+          id,
+          known === 'all' || tests.length === 0 ? 'all' : known.union(new Set(tests))
+        )
       }
     }
     for (const [at, file] of files.entries()) this.surveyed.set(file, all[at]!)
@@ -119,7 +123,9 @@ export class Trials {
 
   /** The surveyed files that reach the mutant. Without a switch, that is unknown, so all are returned. */
   reaching({ id, text }: Mutant, files: readonly string[]): string[] {
-    return files.filter((file) => (text ? this.surveyed.has(file) : this.surveyed.get(file)?.reached.has(id)))
+    return files.filter((file) =>
+      text ? this.surveyed.has(file) : this.surveyed.get(file)?.reached.has(id)
+    )
   }
 
   /** @param files the nearest first @param limitMs after which no further process starts */
@@ -134,11 +140,14 @@ export class Trials {
     const until = performance.now() + limitMs
     return withMutant(mutant, async () => {
       do {
-        const selection: Selection = new Map(this.takeBatch(queue).map((file) => [file, testsOf(file)]))
+        const selection: Selection = new Map(
+          this.takeBatch(queue).map((file) => [file, testsOf(file)])
+        )
         const failure = await this.#firstFailure(selection)
         if (failure === undefined) continue
         const suspects = suspectsOf(failure, selection)
-        for (const file of suspects.keys()) this.#catches.set(`${mutant.file} ${file}`, catches(file) + 1)
+        for (const file of suspects.keys())
+          this.#catches.set(`${mutant.file} ${file}`, catches(file) + 1)
         return { is: 'caught', by: `${failure.where}: ${failure.message.split('\n')[0]}`, suspects }
       } while (queue.length > 0 && performance.now() < until)
       return { is: 'survived', untried: queue.length }
@@ -171,8 +180,12 @@ export class Trials {
       return { own, longestMs: Math.max(loadMs, ...own.map((name) => tests.get(name) ?? 0)) }
     })
     const isWhole = [...selection.values()].every((names) => names === 'all')
-    const job = jobOfFiles([...selection.keys()], isWhole ? 'untagged' : chosen.flatMap(({ own }) => own))
-    const limitMs = HANG_FACTOR * Math.max(...chosen.map(({ longestMs }) => longestMs)) + HANG_MARGIN_MS
+    const job = jobOfFiles(
+      [...selection.keys()],
+      isWhole ? 'untagged' : chosen.flatMap(({ own }) => own)
+    )
+    const limitMs =
+      HANG_FACTOR * Math.max(...chosen.map(({ longestMs }) => longestMs)) + HANG_MARGIN_MS
     return (await this.#run({ ...job, minutes: Math.ceil(limitMs / 1_000) / 60 })).failures[0]
   }
 

@@ -13,7 +13,8 @@ const START_MS = 180_000
 
 /** What the first group of the pattern matches on a page of the manual. */
 export function quote(page: string, pattern: RegExp): string {
-  const [, text] = pattern.exec(readFileSync(new URL(`../../docs/${page}`, import.meta.url), 'utf8')) ?? []
+  const [, text] =
+    pattern.exec(readFileSync(new URL(`../../docs/${page}`, import.meta.url), 'utf8')) ?? []
   return text ?? assert.fail(`${page} has nothing like ${pattern}`)
 }
 

@@ -26,7 +26,11 @@ const { does, nodes, options, from } = JSON.parse(process.argv[2]!) as Job
 const { createNode } = (await import(from)) as typeof import('halley')
 const done: Done = { addresses: [...(options.bootstrap ?? [])], gets: [] }
 for (let at = 0; at < nodes; at++) {
-  const node = await createNode({ ...options, bootstrap: [...done.addresses], visitor: does === 'visit' })
+  const node = await createNode({
+    ...options,
+    bootstrap: [...done.addresses],
+    visitor: does === 'visit'
+  })
   if (done.addresses.length === 0) done.addresses.push(...node.addresses())
   if (does === 'put') await eventually(() => node.put(`key ${at}`, { value: at }))
   if (does !== 'visit') continue

@@ -36,7 +36,11 @@ else {
   }
   // On a busy machine, the answers lag behind.
   await until(() => answers[rounds], 'an answer to the steady stream')
-  for (let before = -1; ![before, A_SECOND * SECONDS].includes(answers[rounds]!); await pause(1_000))
+  for (
+    let before = -1;
+    ![before, A_SECOND * SECONDS].includes(answers[rounds]!);
+    await pause(1_000)
+  )
     before = answers[rounds]!
   console.log(
     `a link after ${rounds} s; ${answers.at(-1)} of ${A_SECOND * SECONDS} datagrams answered, at ${A_SECOND} a second`

@@ -12,7 +12,12 @@ export async function runDualStack(internet: Internet): Promise<void> {
     listen: [ANY[4], ANY[6]]
   })
   const bootstrap = ['/dns/node.example/tcp/4001']
-  const laptop = async (host: number, kind: Router, versions: IpVersion[], options?: CreateNodeOptions) => {
+  const laptop = async (
+    host: number,
+    kind: Router,
+    versions: IpVersion[],
+    options?: CreateNodeOptions
+  ) => {
     const home = await homeOf(internet, host, kind, versions)
     internet.tunnel(home.router)
     return startAt(internet, home.laptop, { ...VISITOR, bootstrap, ...options })
@@ -46,7 +51,10 @@ export async function runDualStack(internet: Internet): Promise<void> {
     seeder.run(({ node }) => node.addresses().some((one) => /^\/ip4.*p2p-circuit/.test(one)))
   await until(hasRelay, 'a relay for the version that a visiting node lacks')
   assert.match(await meet(eve, seeder), /p2p-circuit/)
-  assert.ok((await meet(joe, seeder)).startsWith(addressOf(6, 21)), 'a proved address comes before a relay')
+  assert.ok(
+    (await meet(joe, seeder)).startsWith(addressOf(6, 21)),
+    'a proved address comes before a relay'
+  )
   // A node with `announce` takes no relays, so this dial needs a bridge.
   assert.match(await meet(eve, announced), /p2p-circuit/)
   console.log('all pairs have connected, and directly where they have an IP version in common')

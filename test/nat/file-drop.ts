@@ -17,7 +17,8 @@ import { TestNode } from './test-node.ts'
 const EXAMPLE = new URL('../../examples/file-drop', import.meta.url).pathname
 
 export async function runFileDrop(internet: Internet, words: readonly string[]): Promise<void> {
-  const numberOf = (unit: string) => Number.parseInt(words.find((word) => word.endsWith(unit)) ?? '0', 10)
+  const numberOf = (unit: string) =>
+    Number.parseInt(words.find((word) => word.endsWith(unit)) ?? '0', 10)
   const folder = mkdtempSync(join(tmpdir(), 'halley-drop-'))
   process.once('exit', () => rmSync(folder, { recursive: true }))
   const [file, content] = [join(folder, 'file'), randomBytes((numberOf('MB') || 2) * 1e6)]
@@ -54,7 +55,9 @@ export async function runFileDrop(internet: Internet, words: readonly string[]):
     const receiver = drop(ben, -3_600_000, 'receive', code)
     const [bytes, [status]] = await Promise.all([buffer(receiver.stdout!), once(receiver, 'exit')])
     assert.deepEqual([status, bytes.equals(content)], [0, true])
-    const relayed = Number(/bytes (\d+)/.exec(internet.run(server, 'nft list table inet relayed'))![1])
+    const relayed = Number(
+      /bytes (\d+)/.exec(internet.run(server, 'nft list table inet relayed'))![1]
+    )
     console.log(
       `${program}: ${bytes.length} bytes in ${Math.round(performance.now() - begun)} ms; the server has got ${relayed}`
     )

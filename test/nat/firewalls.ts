@@ -32,7 +32,18 @@ async function behindProxy(internet: Internet): Promise<void> {
   const subject = ['-subj', `/CN=${NAME}`, '-addext', `subjectAltName=DNS:${NAME}`]
   execFileSync(
     'openssl',
-    ['req', '-x509', '-nodes', '-newkey', 'rsa:2048', ...subject, '-keyout', key, '-out', certificate],
+    [
+      'req',
+      '-x509',
+      '-nodes',
+      '-newkey',
+      'rsa:2048',
+      ...subject,
+      '-keyout',
+      key,
+      '-out',
+      certificate
+    ],
     { stdio: 'pipe' }
   )
   process.env.NODE_EXTRA_CA_CERTS = certificate
@@ -56,7 +67,10 @@ async function behindProxy(internet: Internet): Promise<void> {
   }
   const halley = (at: typeof server, words: string) =>
     internet.run(at, `${process.execPath} ${LAUNCHER} ${words}`)
-  await until(() => halley(laptop, 'status').includes('through 1 relay'), 'a relay behind the proxy')
+  await until(
+    () => halley(laptop, 'status').includes('through 1 relay'),
+    'a relay behind the proxy'
+  )
   await eventually(async () => halley(laptop, `put colour --value '"blue"'`))
   assert.match(halley(server, 'get colour'), /blue/)
   console.log('a laptop has joined through nginx')
@@ -67,9 +81,13 @@ async function halfOpen(internet: Internet): Promise<void> {
   internet.filter('meta nfproto ipv6 tcp dport 4001 drop', [machine])
   await startAt(internet, await internet.server('open', 13, [4, 6]), { listen: [ANY[4], ANY[6]] })
   const command = quote(PAGE, /^npx halley (start .*\/ip6\/::.*)$/m)
-  await startHalley(internet, machine, `${command} --bootstrap ${addressOf(4, 13)}`, ['127.0.0.1:7070'])
+  await startHalley(internet, machine, `${command} --bootstrap ${addressOf(4, 13)}`, [
+    '127.0.0.1:7070'
+  ])
   const status = () => internet.run(machine, `${process.execPath} ${LAUNCHER} status`)
-  await eventually(async () => assert.match(status(), /others can dial this node.*\n *but not with IPv6/))
+  await eventually(async () =>
+    assert.match(status(), /others can dial this node.*\n *but not with IPv6/)
+  )
   console.log('the status names the IP version that is closed')
 }
 
@@ -89,9 +107,15 @@ async function inPrivateNetwork(internet: Internet): Promise<void> {
     [first, 21],
     [second, 22]
   ] as const) {
-    await until(async () => (await node.ask<Status>('status')).reach?.reachable === 'yes', 'the verdict')
+    await until(
+      async () => (await node.ask<Status>('status')).reach?.reachable === 'yes',
+      'the verdict'
+    )
     const { addresses } = await node.ask<Status>('status')
-    assert.deepEqual(addresses.map((one) => one.split('/')[2]).sort(), ['127.0.0.1', `192.168.1.${host}`])
+    assert.deepEqual(addresses.map((one) => one.split('/')[2]).sort(), [
+      '127.0.0.1',
+      `192.168.1.${host}`
+    ])
   }
   console.log('a cluster in a private network advertises no public address')
 }

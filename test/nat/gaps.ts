@@ -30,7 +30,10 @@ export async function runGaps(internet: Internet): Promise<void> {
   const server = await startAt(internet, await internet.server('server', 11), SINGLE)
   const visit = async (host: number, kind: Router) => {
     const { router, laptop } = await homeOf(internet, host, kind)
-    return { router, node: await startAt(internet, laptop, { ...VISITOR, bootstrap: [addressOf(4, 11)] }) }
+    return {
+      router,
+      node: await startAt(internet, laptop, { ...VISITOR, bootstrap: [addressOf(4, 11)] })
+    }
   }
   const [{ router, node: laptop }, punched, relayed] = await Promise.all([
     visit(101, 'port-restricted'),
@@ -65,27 +68,34 @@ export async function runGaps(internet: Internet): Promise<void> {
   console.log(`the laptop has given up its peers after ${Math.round(performance.now() - began)} ms`)
   await Promise.all([gap, failing])
   await eventually(() => laptop.ask('put', { key: 'colour', put: { value: 'blue' } }))
-  console.log(`it is served again ${Math.round(performance.now() - began - GAP_MS)} ms after the gap`)
+  console.log(
+    `it is served again ${Math.round(performance.now() - began - GAP_MS)} ms after the gap`
+  )
 
   await writeAll()
   for (const [reader] of routes)
     await eventually(async () =>
       assert.deepEqual(await readingsOf(reader), [{ bytes: 2 * BYTES }], reader.machine.name)
     )
-  console.log(`its streams have caught up ${Math.round(performance.now() - began - GAP_MS)} ms after the gap`)
+  console.log(
+    `its streams have caught up ${Math.round(performance.now() - began - GAP_MS)} ms after the gap`
+  )
 
   internet.disconnect(laptop.machine)
   await until(async () => (await peersOf(laptop)) === 0, 'the laptop to notice that it is offline')
-  assert.deepEqual(await laptop.run(({ kept }: Scope<Streams>) => kept.all.map(({ status }) => status)), [
-    'open',
-    'open',
-    'open'
-  ])
+  assert.deepEqual(
+    await laptop.run(({ kept }: Scope<Streams>) => kept.all.map(({ status }) => status)),
+    ['open', 'open', 'open']
+  )
   internet.connect(laptop.machine, punched.router, 77)
   const haveEnded = () =>
     laptop.run(({ kept }: Scope<Streams>) => kept.all.every(({ status }) => status !== 'open'))
   await until(haveEnded, 'the end of the streams after a move', MOVE_MS)
-  await until(async () => (await readingsOf(server))[0]?.end, 'the end of the stream at the server', MOVE_MS)
+  await until(
+    async () => (await readingsOf(server))[0]?.end,
+    'the end of the stream at the server',
+    MOVE_MS
+  )
 }
 
 interface Streams {

@@ -45,7 +45,10 @@ export async function checkInternet(internet: Internet): Promise<void> {
     const fits = TUNNEL_MTU - HEADER_BYTES[version]
     const { ask, answers } = asker(version)
     // Answers keep their order, so the second shows that the first is lost.
-    await until(() => ask(fits + 1, fits).then(() => answers.length > 0), 'an answer through the tunnel')
+    await until(
+      () => ask(fits + 1, fits).then(() => answers.length > 0),
+      'an answer through the tunnel'
+    )
     assert.equal(answers[0], fits)
 
     const endGap = internet.interrupt(server)
@@ -67,7 +70,9 @@ function asker(version: 4 | 6) {
   const socket = createSocket(`udp${version}`).on('message', ({ length }) => answers.push(length))
   const ask = async (...sizes: number[]): Promise<void> => {
     for (const size of sizes)
-      await new Promise((resolve) => socket.send(String(size), PORT, publicIp(version, 10), resolve))
+      await new Promise((resolve) =>
+        socket.send(String(size), PORT, publicIp(version, 10), resolve)
+      )
   }
   return { ask, answers }
 }
@@ -76,6 +81,14 @@ function asker(version: 4 | 6) {
 function refusesWayOut(): void {
   const create = `import('${import.meta.resolve('../support/internet.ts')}').then(({ Internet }) => new Internet())`
   const script = 'ip link add name uplink type veth peer name other && "$0" --eval "$1"'
-  const { stderr } = spawnSync('unshare', ['--net', '--mount', 'sh', '-c', script, process.execPath, create])
+  const { stderr } = spawnSync('unshare', [
+    '--net',
+    '--mount',
+    'sh',
+    '-c',
+    script,
+    process.execPath,
+    create
+  ])
   assert.match(String(stderr), /nothing was sent, because other, uplink may lead out/)
 }

@@ -55,7 +55,9 @@ export async function warnWithoutRelay(internet: Internet): Promise<void> {
   const start = starterOf(internet)
   const { addresses: bootstrap } = await start([4, 6], { relay: 0 })
   const [ipv4, ipv6] = await Promise.all([start([4], { bootstrap }), start([6], { bootstrap })])
-  const alone = await start([4], { bootstrap: ipv6.addresses.map((one) => one.replace(/\/p2p\/.*/, '')) })
+  const alone = await start([4], {
+    bootstrap: ipv6.addresses.map((one) => one.replace(/\/p2p\/.*/, ''))
+  })
   await Promise.all([warns(ipv4, 6), warns(ipv6, 4), warns(alone, 6)])
   console.log('the nodes warned')
 }

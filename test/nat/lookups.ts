@@ -39,7 +39,10 @@ export async function runLookups(internet: Internet, words: readonly string[]): 
   }
   const [visitor, ip] = isIPv6
     ? await serverAt(20)
-    : [await internet.home('home', await internet.router('router', 'symmetric', 101), 10), '0.0.0.0']
+    : [
+        await internet.home('home', await internet.router('router', 'symmetric', 101), 10),
+        '0.0.0.0'
+      ]
   const roundTrip = words.find((word) => /^\d+ms$/.test(word))
   if (roundTrip !== undefined) internet.delay(Number.parseInt(roundTrip, 10))
 

@@ -24,7 +24,12 @@ import { runGaps } from './gaps.ts'
 import { checkInternet } from './internet.ts'
 import { formOneNetwork, warnWithoutRelay } from './ip-versions.ts'
 import { runLookups } from './lookups.ts'
-import { runMainlineCrowd, runMainlinePair, runMainlineTorrents, runMainlineTunnel } from './mainline.ts'
+import {
+  runMainlineCrowd,
+  runMainlinePair,
+  runMainlineTorrents,
+  runMainlineTunnel
+} from './mainline.ts'
 import { runOpenNetwork } from './open-network.ts'
 import { runOperating } from './operating.ts'
 import { runProduction } from './production.ts'
@@ -86,7 +91,8 @@ requireInstalled([
   ...(name === 'firewalls' ? [program('nginx', 'nginx-light'), program('openssl')] : [])
 ])
 const run =
-  PARTS[name as PartName<'nat'>] ?? fail(`there is no part "${name}", only ${Object.keys(PARTS).join(', ')}`)
+  PARTS[name as PartName<'nat'>] ??
+  fail(`there is no part "${name}", only ${Object.keys(PARTS).join(', ')}`)
 if (!isInside()) process.exit(enterInternet())
 const internet = new Internet()
 await run(internet, words).finally(() => internet.close())

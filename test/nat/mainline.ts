@@ -35,7 +35,10 @@ async function startMainline(internet: Internet, words: readonly string[]) {
   const nodes = await Array.fromAsync({ length: NODES }, (_, at) => start(at))
   const meetAll = async (): Promise<boolean> => {
     for (const { name } of nodes) {
-      const others = Array.from({ length: 16 }, (_, step) => nodes[(name + 1 + 3 * step) % NODES]!.address)
+      const others = Array.from(
+        { length: 16 },
+        (_, step) => nodes[(name + 1 + 3 * step) % NODES]!.address
+      )
       await call('meet', name, others)
     }
     await pause(3_000)
@@ -75,7 +78,10 @@ function join(member: TestNode, topic: string, options: SwarmOptions = {}): Prom
 }
 
 const say = (member: TestNode, words: string) =>
-  member.run(({ kept }: Scope<Member>, words) => [...kept.swarm.peers.values()].at(-1)!.write(words), words)
+  member.run(
+    ({ kept }: Scope<Member>, words) => [...kept.swarm.peers.values()].at(-1)!.write(words),
+    words
+  )
 const textsOf = (member: TestNode) => member.run(({ kept }: Scope<Member>) => kept.texts)
 const warningsOf = (member: TestNode) => member.run(({ kept }: Scope<Member>) => kept.warnings)
 
@@ -167,7 +173,10 @@ async function withMainline(internet: Internet, machine: Machine, body: string):
   return printed
 }
 
-export async function runMainlineTorrents(internet: Internet, words: readonly string[]): Promise<void> {
+export async function runMainlineTorrents(
+  internet: Internet,
+  words: readonly string[]
+): Promise<void> {
   const { laptop } = await homeOf(internet, 101)
   const { call, nodes } = await startMainline(internet, words)
   const [ours, theirs] = [randomBytes(20).toString('hex'), randomBytes(20).toString('hex')]
@@ -183,13 +192,18 @@ export async function runMainlineTorrents(internet: Internet, words: readonly st
   )
 }
 
-export async function runMainlineCrowd(internet: Internet, words: readonly string[]): Promise<void> {
+export async function runMainlineCrowd(
+  internet: Internet,
+  words: readonly string[]
+): Promise<void> {
   const homes = await Array.fromAsync({ length: 5 }, (_, at) => homeOf(internet, 101 + at))
   await startMainline(internet, words)
   const laptops = await Promise.all(homes.map(({ laptop }) => startAt(internet, laptop, OPTIONS)))
   type Crowd = Scope<{ swarms: Swarm[] }>
   const populate = async ({ node, kept, createNode }: Crowd) => {
-    const others = await Array.fromAsync({ length: 3 }, () => createNode({ visitor: true, mainline: true }))
+    const others = await Array.fromAsync({ length: 3 }, () =>
+      createNode({ visitor: true, mainline: true })
+    )
     kept.swarms = await Promise.all([node, ...others].map((one) => one.topics.join('crowd')))
   }
   await Promise.all(laptops.map((laptop) => laptop.run(populate)))
@@ -203,7 +217,10 @@ export async function runMainlineCrowd(internet: Internet, words: readonly strin
   )
 }
 
-export async function runMainlineTunnel(internet: Internet, words: readonly string[]): Promise<void> {
+export async function runMainlineTunnel(
+  internet: Internet,
+  words: readonly string[]
+): Promise<void> {
   const [ann, ben] = [(await homeOf(internet, 101)).laptop, (await homeOf(internet, 102)).laptop]
   await startMainline(internet, words)
   const echo = `net.createServer({ allowHalfOpen: true }, (socket) => socket.pipe(socket)).listen(3000)`

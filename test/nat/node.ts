@@ -8,7 +8,16 @@ import { until } from '../support/wait.ts'
 
 export interface Request {
   readonly number: number
-  readonly call: 'put' | 'get' | 'status' | 'peers' | 'stop' | 'logged' | 'dial' | 'announce' | 'run'
+  readonly call:
+    | 'put'
+    | 'get'
+    | 'status'
+    | 'peers'
+    | 'stop'
+    | 'logged'
+    | 'dial'
+    | 'announce'
+    | 'run'
   /** For `run`: the source of a function, and its arguments after the `Scope`. */
   readonly source?: string
   readonly args?: readonly unknown[]
@@ -80,7 +89,8 @@ async function dialDirectly(addresses: readonly string[]): Promise<string> {
   let connection = await node.libp2p.dial(addresses.map((address) => multiaddr(address)))
   for (let tries = 0; !connection.direct && tries < 1_000; tries++) {
     await setTimeout(100)
-    connection = node.libp2p.getConnections(connection.remotePeer).find((one) => one.direct) ?? connection
+    connection =
+      node.libp2p.getConnections(connection.remotePeer).find((one) => one.direct) ?? connection
   }
   await (await connection.newStream('/ipfs/ping/1.0.0')).close()
   return connection.remoteAddr.toString()

@@ -44,7 +44,8 @@ export async function runOpenNetwork(internet: Internet): Promise<void> {
   first.command = FIRST
   await first.up()
   await Promise.all([only4.up(), only6.up()])
-  for (const server of [first, only4, only6]) await server.runUntil(HEALTH, /another node may be stopped/)
+  for (const server of [first, only4, only6])
+    await server.runUntil(HEALTH, /another node may be stopped/)
   await only4.run(`halley put colour --value '"blue"' --w 3`)
   assert.match(await only6.run('halley get colour'), /blue/)
   console.log('three servers form one network')

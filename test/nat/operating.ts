@@ -24,7 +24,9 @@ export async function runOperating(internet: Internet): Promise<void> {
   assert.equal(await joiner.stop('SIGTERM'), 0, joiner.err)
   await second.startNode(SECOND.replace(/ --bootstrap .*/, ''))
   assert.match(await first.run('npx halley get colour'), /blue/)
-  console.log('two nodes have met in the private network, and again after a restart without --bootstrap')
+  console.log(
+    'two nodes have met in the private network, and again after a restart without --bootstrap'
+  )
 
   const announce = quote(PAGE, /`(--announce .*?)`/)
   const [, name] = /\/dns4\/([^/]+)/.exec(announce)!
@@ -36,7 +38,10 @@ export async function runOperating(internet: Internet): Promise<void> {
   const onIpv4 = await other.startNode(`${listening} --bootstrap /dns4/${name}/tcp/4001`)
   await other.run(`npx halley put shape --value '"round"'`)
   await forwarded.runUntil('npx halley status', /reachable +yes/)
-  await other.runUntil('npx halley status', new RegExp(`others can dial this node at /ip4/${ip4(22)}/`))
+  await other.runUntil(
+    'npx halley status',
+    new RegExp(`others can dial this node at /ip4/${ip4(22)}/`)
+  )
   for (const probe of ['/readyz', '/readyz?ordered=true', '/metrics'])
     await other.runUntil(`curl --fail --silent '127.0.0.1:7070${probe}'`)
   await other.run(quote(PAGE, /`(halley health --check)`/))

@@ -18,7 +18,10 @@ export async function runProduction(internet: Internet, version: IpVersion): Pro
   const { router, laptop: machine } = await homeOf(internet, 101, 'port-restricted', [4, 6])
   internet.tunnel(router)
   const laptop = new Terminal(machine)
-  copyFileSync(join(ROOT, 'packages/tools/cli/template/app/board.ts'), join(laptop.folder, 'board.ts'))
+  copyFileSync(
+    join(ROOT, 'packages/tools/cli/template/app/board.ts'),
+    join(laptop.folder, 'board.ts')
+  )
   const init = quote(PAGE, /^(npx halley cluster init \S+\.org .*)$/m)
   const add = quote(PAGE, /^(npx halley cluster add .*)$/m)
   const names = `${init} ${add}`.match(/\w+\.example\.org/g)!
@@ -28,10 +31,14 @@ export async function runProduction(internet: Internet, version: IpVersion): Pro
     const host = 10 + number
     const server = new Terminal(await internet.server(`server ${host}`, host, versions))
     internet.name(names[number - 1]!, ...versions.map((one) => publicIp(one, host)))
-    internet.filter(`meta nfproto != ipv${version} meta l4proto { tcp, udp } drop`, [server.machine])
+    internet.filter(`meta nfproto != ipv${version} meta l4proto { tcp, udp } drop`, [
+      server.machine
+    ])
     const folder = `cluster/node-${number}`
     cpSync(join(laptop.folder, folder), join(server.folder, folder), { recursive: true })
-    return server.startNode(quote(PAGE, /^(npx halley start .*)$/m).replace('cluster/node-1', folder))
+    return server.startNode(
+      quote(PAGE, /^(npx halley start .*)$/m).replace('cluster/node-1', folder)
+    )
   }
   const [first] = await Promise.all([setUp(1, [4, 6]), setUp(2, [version]), setUp(3, [4, 6])])
   await laptop.run(quote(PAGE, /^(npx halley deploy .*)$/m))

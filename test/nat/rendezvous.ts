@@ -19,7 +19,14 @@ export async function runRendezvous(internet: Internet): Promise<void> {
   await using folder = await mkdtempDisposable(join(tmpdir(), 'halley-rendezvous-'))
   /** Returns the flags with which other machines join this one. */
   const serve = async (machine: Machine, bootstrap: readonly string[] = []) => {
-    const node = ['--data', join(folder.path, machine.name), '--http', '127.0.0.1:0', '--json', ...bootstrap]
+    const node = [
+      '--data',
+      join(folder.path, machine.name),
+      '--http',
+      '127.0.0.1:0',
+      '--json',
+      ...bootstrap
+    ]
     const served = internet.start(machine, [
       LAUNCHER,
       'serve',
@@ -32,13 +39,19 @@ export async function runRendezvous(internet: Internet): Promise<void> {
     for await (const line of createInterface({ input: served.stdout! })) {
       if (!line.includes('"started"')) continue
       const { addresses } = JSON.parse(line) as { addresses: string[] }
-      return addresses.filter((one) => !one.includes('/127.0.0.1/')).flatMap((one) => ['--bootstrap', one])
+      return addresses
+        .filter((one) => !one.includes('/127.0.0.1/'))
+        .flatMap((one) => ['--bootstrap', one])
     }
     throw new Error(`${machine.name}: the program did not start`)
   }
   const first = await internet.server('names-1', 50)
   const second = await internet.server('names-2', 51)
-  const home = await internet.home('names-home', await internet.router('names-before', 'full-cone', 161), 50)
+  const home = await internet.home(
+    'names-home',
+    await internet.router('names-before', 'full-cone', 161),
+    50
+  )
   const bootstrap = await serve(first)
   const caller = await internet.home(
     'names-caller',
@@ -52,7 +65,10 @@ export async function runRendezvous(internet: Internet): Promise<void> {
   // curl asks again only after a timeout or a status such as 503, which a node answers until it has found its peers.
   const curl = (machine: Machine, ...args: readonly string[]) =>
     internet
-      .run(machine, `curl -sSf --retry 60 --retry-delay 1 ${args.map((arg) => `'${arg}'`).join(' ')}`)
+      .run(
+        machine,
+        `curl -sSf --retry 60 --retry-delay 1 ${args.map((arg) => `'${arg}'`).join(' ')}`
+      )
       .trim()
   curl(home, '-X', 'PUT', '-u', 'ann:secret', `http://127.0.0.1:${PORT}/echo?to=udp:5000`)
   const port = curl(second, '-X', 'PUT', `http://127.0.0.1:${PORT}/echo`)
@@ -73,7 +89,9 @@ export async function runRendezvous(internet: Internet): Promise<void> {
   const elsewhere = await internet.router('names-after', 'port-restricted', 162)
   internet.disconnect(home)
   internet.connect(home, elsewhere, 78)
-  console.log(`socat: answered again after ${await say('there')} ms, when that had moved to another router`)
+  console.log(
+    `socat: answered again after ${await say('there')} ms, when that had moved to another router`
+  )
 
   internet.start(home, [DATAGRAMS, 'echo', '5001'])
   curl(home, '-X', 'PUT', '-u', 'ann:secret', `http://127.0.0.1:${PORT}/game?to=udp:5001`)
@@ -82,6 +100,9 @@ export async function runRendezvous(internet: Internet): Promise<void> {
     'send',
     curl(caller, '-X', 'PUT', `http://127.0.0.1:${PORT}/game`)
   ])
-  createInterface({ input: sender.stdout! }).on('line', (line) => console.log(`between two routers: ${line}`))
-  if ((await once(sender, 'close'))[0] !== 0) throw new Error('datagrams between two routers found no relay')
+  createInterface({ input: sender.stdout! }).on('line', (line) =>
+    console.log(`between two routers: ${line}`)
+  )
+  if ((await once(sender, 'close'))[0] !== 0)
+    throw new Error('datagrams between two routers found no relay')
 }

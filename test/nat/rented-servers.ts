@@ -12,7 +12,10 @@ import { quote, startHalley } from './commands.ts'
 import { ANY, addressOf, cloudMachine, homeOf, meet, startAt, VISITOR } from './scenes.ts'
 import type { TestNode } from './test-node.ts'
 
-export async function runRentedServers(internet: Internet, [checkout]: readonly string[]): Promise<void> {
+export async function runRentedServers(
+  internet: Internet,
+  [checkout]: readonly string[]
+): Promise<void> {
   const dual = (host: number) => internet.server(`server ${host}`, host, [4, 6])
   const [first, second, third] = [await dual(11), await dual(12), await dual(13)]
   const command = quote('operate/connecting.md', /^npx halley (start .*\/ip6\/::.*)$/m)
@@ -26,16 +29,30 @@ export async function runRentedServers(internet: Internet, [checkout]: readonly 
     startAt(internet, third, { bootstrap, listen: [ANY[4], addressOf(6, 13)] })
   ])
   await advertises(open, [addressOf(4, 12), addressOf(6, 12)])
-  await advertises(halfOpen, [addressOf(4, 13), `${addressOf(6, 11)} relay`, `${addressOf(6, 12)} relay`])
-  assert.deepEqual((await halfOpen.ask<Status>('status')).reach?.byIpVersion, { IPv4: 'yes', IPv6: 'no' })
+  await advertises(halfOpen, [
+    addressOf(4, 13),
+    `${addressOf(6, 11)} relay`,
+    `${addressOf(6, 12)} relay`
+  ])
+  assert.deepEqual((await halfOpen.ask<Status>('status')).reach?.byIpVersion, {
+    IPv4: 'yes',
+    IPv6: 'no'
+  })
 
   const listen = quote('start/dht.md', /`listen: \['(.*?)'\]`/)
   const { laptop: home } = await homeOf(internet, 101)
   const [seeder, laptop] = await Promise.all([
-    startAt(internet, await cloudMachine(internet, 21), { bootstrap, listen: [listen], visitor: true }),
+    startAt(internet, await cloudMachine(internet, 21), {
+      bootstrap,
+      listen: [listen],
+      visitor: true
+    }),
     startAt(internet, home, { ...VISITOR, bootstrap }, checkout && `${checkout}/dist/index.js`)
   ])
-  await until(async () => (await advertisedBy(seeder)).includes(addressOf(4, 21)), 'the address of the cloud')
+  await until(
+    async () => (await advertisedBy(seeder)).includes(addressOf(4, 21)),
+    'the address of the cloud'
+  )
   await meet(laptop, seeder, 'direct')
   const toHalfOpen = await meet(laptop, halfOpen, 'direct')
   assert.ok(toHalfOpen.startsWith(addressOf(4, 13)), toHalfOpen)
@@ -43,7 +60,9 @@ export async function runRentedServers(internet: Internet, [checkout]: readonly 
   await eventually(() => laptop.ask('put', { key: 'colour', put: { value: 'blue' } }))
   founder.kill('SIGKILL')
   await eventually(() => laptop.ask('put', { key: 'shape', put: { value: 'round' } }))
-  console.log('the servers advertise what works, and the laptop is served without its bootstrap node')
+  console.log(
+    'the servers advertise what works, and the laptop is served without its bootstrap node'
+  )
 }
 
 /** What the node tells its peers, without loopback, link-local addresses and ids. */
@@ -57,5 +76,8 @@ async function advertisedBy(one: TestNode): Promise<string[]> {
 
 function advertises(node: TestNode, expected: readonly string[]): Promise<void> {
   // A dial-back that a busy machine has missed is repeated after a minute.
-  return eventually(async () => assert.deepEqual(await advertisedBy(node), expected.toSorted()), 150_000)
+  return eventually(
+    async () => assert.deepEqual(await advertisedBy(node), expected.toSorted()),
+    150_000
+  )
 }

@@ -45,7 +45,12 @@ class Tally {
   readonly #tookMs: number[] = []
 
   /** @param expected what a get answers */
-  async put(node: TestNode, key: string, put: NonNullable<Request['put']>, expected: unknown): Promise<void> {
+  async put(
+    node: TestNode,
+    key: string,
+    put: NonNullable<Request['put']>,
+    expected: unknown
+  ): Promise<void> {
     if (await this.#count(node, `put ${key}`, () => node.ask('put', { key, put })))
       this.acknowledged.set(key, JSON.stringify(expected))
   }
@@ -100,7 +105,10 @@ export async function runRouters(internet: Internet, wanted: readonly string[]):
   for (let round = 1; round <= ROUNDS; round++) await work(nodes, round, before)
   report('all nodes up', before)
   await showReach(nodes)
-  assert.ok(before.failures.length * 1_000 <= before.requests * FAILURES_OF_1000, 'too many requests failed')
+  assert.ok(
+    before.failures.length * 1_000 <= before.requests * FAILURES_OF_1000,
+    'too many requests failed'
+  )
 
   const relay = await busiestRelay(servers)
   const after = new Tally()
@@ -161,9 +169,13 @@ async function startNodes(internet: Internet, chosen: typeof ROUTERS, count: num
 /** Every node puts a value and an object with a handler, and reads those of all others. */
 async function work(nodes: readonly TestNode[], round: number, tally: Tally): Promise<void> {
   const keyOf = ({ machine }: TestNode): string => `${round}-${machine.name}`
-  await Promise.all(nodes.map((node) => tally.put(node, keyOf(node), { value: 'a value' }, 'a value')))
   await Promise.all(
-    nodes.map((node) => tally.put(node, `${keyOf(node)}-code`, { code: OBJECT }, { value: 0, sum: 2 }))
+    nodes.map((node) => tally.put(node, keyOf(node), { value: 'a value' }, 'a value'))
+  )
+  await Promise.all(
+    nodes.map((node) =>
+      tally.put(node, `${keyOf(node)}-code`, { code: OBJECT }, { value: 0, sum: 2 })
+    )
   )
   const written = [...tally.acknowledged].filter(([key]) => key.startsWith(`${round}-`))
   await Promise.all(
@@ -209,14 +221,20 @@ async function showReach(nodes: readonly TestNode[]): Promise<void> {
  * Changes the network while a node puts objects. The node must be served again in time, and another node must then find every
  * object whose put was acknowledged.
  */
-async function during(what: string, node: TestNode, change: () => void, reader: TestNode): Promise<void> {
+async function during(
+  what: string,
+  node: TestNode,
+  change: () => void,
+  reader: TestNode
+): Promise<void> {
   const tally = new Tally()
   const put = (key: string): Promise<void> =>
     tally.put(node, `${what}: ${key}`, { value: 'a value' }, 'a value')
   const inFlight = Promise.all(Array.from({ length: PUTS }, (_, at) => put(`in flight ${at}`)))
   const from = performance.now()
   change()
-  const isServed = (): boolean => [...tally.acknowledged.keys()].some((key) => key.includes('after'))
+  const isServed = (): boolean =>
+    [...tally.acknowledged.keys()].some((key) => key.includes('after'))
   let count = 0
   await until(
     () => put(`after ${count++}`).then(isServed),

@@ -1,7 +1,13 @@
 // What the parts about programs and their streams have in common.
 import type { Connection, Stream } from '@libp2p/interface'
 import type { CreateNodeOptions } from 'halley'
-import { type Internet, type IpVersion, type Machine, publicIp, type Router } from '../support/internet.ts'
+import {
+  type Internet,
+  type IpVersion,
+  type Machine,
+  publicIp,
+  type Router
+} from '../support/internet.ts'
 import { eventually } from '../support/wait.ts'
 import type { Scope } from './node.ts'
 import { TestNode } from './test-node.ts'

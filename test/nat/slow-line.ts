@@ -36,7 +36,12 @@ export async function runSlowLine(internet: Internet, words: readonly string[]):
   if (!words.includes('late-tunnel')) internet.tunnel(router)
   const from = checkout && `${checkout}/dist/index.js`
   const options = { ...SINGLE, listen: bootstrap, relayBytes: 10_000_000 }
-  let peer = await startAt(internet, await internet.server('server', 11), options, route ? undefined : from)
+  let peer = await startAt(
+    internet,
+    await internet.server('server', 11),
+    options,
+    route ? undefined : from
+  )
   const laptop = await startAt(internet, machine, { ...VISITOR, bootstrap })
   if (route !== undefined) {
     const home = await homeOf(internet, 102, route === 'punched' ? 'port-restricted' : 'symmetric')
@@ -63,5 +68,7 @@ export async function runSlowLine(internet: Internet, words: readonly string[]):
   }, FILE_BYTES)
   const expected = [0, prelude + FILE_BYTES].map((bytes) => ({ bytes, end: 'complete' }))
   await eventually(async () => assert.deepEqual(await readingsOf(peer), expected), 5_000)
-  console.log(`${FILE_BYTES} bytes were delivered by the stop, and an idle stream has ended normally`)
+  console.log(
+    `${FILE_BYTES} bytes were delivered by the stop, and an idle stream has ended normally`
+  )
 }

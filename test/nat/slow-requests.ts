@@ -21,10 +21,17 @@ export async function runSlowRequests(internet: Internet): Promise<void> {
   const sentBytes = (): number =>
     JSON.parse(internet.run(router, 'tc -json -stats qdisc show dev wan'))[0].bytes
 
-  await eventually(() => laptop.ask('put', { key: 'first', isOrdered: true, put: { value: 'small' } }))
+  await eventually(() =>
+    laptop.ask('put', { key: 'first', isOrdered: true, put: { value: 'small' } })
+  )
   // A request that reaches a former leader has to be sent again. So the key is in a group whose leader will not move.
-  const names = Array.from({ length: await server.run(countGroups) }, (_, group) => groupName(group))
-  const settled = await until(() => server.run(settledGroup, names), 'a group with its preferred leader')
+  const names = Array.from({ length: await server.run(countGroups) }, (_, group) =>
+    groupName(group)
+  )
+  const settled = await until(
+    () => server.run(settledGroup, names),
+    'a group with its preferred leader'
+  )
   const keys = Array.from({ length: 1_000 }, (_, at) => `value ${at}`)
   const key = keys.find((one) => groupOf(orderedKey(one), names.length) === settled.group) as string
   for (const isOrdered of [false, true])
@@ -48,7 +55,12 @@ async function settledGroup({ node }: Scope, names: readonly string[]) {
   return (await node.ordered.groups()).find(({ group, leader }) => leader === lists[group]?.[0])
 }
 
-async function putAndGet({ node }: Scope, key: string, bytes: number, isOrdered: boolean): Promise<boolean> {
+async function putAndGet(
+  { node }: Scope,
+  key: string,
+  bytes: number,
+  isOrdered: boolean
+): Promise<boolean> {
   const store = isOrdered ? node.ordered : node
   const value = process.getBuiltinModule('node:crypto').randomBytes(bytes)
   await store.put(key, { value })

@@ -76,7 +76,9 @@ async function expect(what: string, member: TestNode, ...expected: object[]): Pr
 
 export async function runLan(internet: Internet): Promise<void> {
   const { router, laptop } = await homeOf(internet, 101)
-  const others = await Promise.all([11, 12].map((host) => internet.home(`laptop ${host}`, router, host)))
+  const others = await Promise.all(
+    [11, 12].map((host) => internet.home(`laptop ${host}`, router, host))
+  )
   const options = { ...VISITOR, mdns: true }
   const [ann, ben, eve] = await Promise.all([
     startAt(internet, laptop, options),
@@ -92,7 +94,10 @@ export async function runLan(internet: Internet): Promise<void> {
   await expect('a node whose server is away meets them', ben, { bytes: 1_000 }, { isDirect: true })
 }
 
-export async function runSwarmPair(internet: Internet, [checkout]: readonly string[]): Promise<void> {
+export async function runSwarmPair(
+  internet: Internet,
+  [checkout]: readonly string[]
+): Promise<void> {
   internet.name('node.example', ip4(11), ip6(11))
   const server = await internet.server('server', 11, [4, 6])
   await startAt(
@@ -118,7 +123,12 @@ export async function runSwarmPair(internet: Internet, [checkout]: readonly stri
     start(six)
   ])
 
-  await Promise.all([join(ann, 'punched'), join(ben, 'punched'), join(eve, 'relayed'), join(joe, 'relayed')])
+  await Promise.all([
+    join(ann, 'punched'),
+    join(ben, 'punched'),
+    join(eve, 'relayed'),
+    join(joe, 'relayed')
+  ])
   await expect('a socket moves to a punched connection', ann, { isDirect: true })
   await expect('peers of different IP versions meet at a relay', eve, { isDirect: false })
 
@@ -134,7 +144,12 @@ export async function runSwarmPair(internet: Internet, [checkout]: readonly stri
   const restarted = await start(fast, { data })
   // The peer has to find out by itself.
   await join(restarted, 'punched', { dial: false })
-  await expect('a restart replaces the socket', ann, { isDirect: true }, { isDirect: true, end: 'open' })
+  await expect(
+    'a restart replaces the socket',
+    ann,
+    { isDirect: true },
+    { isDirect: true, end: 'open' }
+  )
   assert.notEqual((await socketsOf(ann))[0]!.end, 'complete')
 
   const sendAndStop = async ({ node, kept }: Scope<Member>, bytes: number) => {
@@ -143,10 +158,14 @@ export async function runSwarmPair(internet: Internet, [checkout]: readonly stri
   }
   for (const { router } of [slow, four]) internet.throttle(router)
   await Promise.all([ann, eve].map((sender) => sender.run(sendAndStop, FILE_BYTES)))
-  assert.deepEqual(await socketsOf(restarted), [{ bytes: FILE_BYTES, isDirect: true, end: 'complete' }])
+  assert.deepEqual(await socketsOf(restarted), [
+    { bytes: FILE_BYTES, isDirect: true, end: 'complete' }
+  ])
   const relayed = await socketsOf(joe)
   assert.deepEqual(relayed, [{ bytes: 1_000 + FILE_BYTES, isDirect: false, end: 'complete' }])
-  console.log(`a stop has delivered ${FILE_BYTES} bytes at 1 Mbit/s, directly and through the relay`)
+  console.log(
+    `a stop has delivered ${FILE_BYTES} bytes at 1 Mbit/s, directly and through the relay`
+  )
 }
 
 /** More than a window, and more than the patience of a stop at 1 Mbit/s. */
@@ -175,7 +194,11 @@ export async function runSwarmCrowd(
   // Each laptop runs several nodes in one process. No hole can be punched to those behind the symmetric routers.
   let laptops: TestNode[] = []
   for (let at = 0; at < LAPTOPS; at++) {
-    const { laptop } = await homeOf(internet, 101 + at, at % 3 === 0 ? 'symmetric' : 'port-restricted')
+    const { laptop } = await homeOf(
+      internet,
+      101 + at,
+      at % 3 === 0 ? 'symmetric' : 'port-restricted'
+    )
     laptops.push(await startAt(internet, laptop, { ...VISITOR, bootstrap }))
   }
   const populate = async (
@@ -188,14 +211,18 @@ export async function runSwarmCrowd(
     kept.heard = new Set()
     while (kept.members.length < count) {
       const node =
-        kept.members.length === 0 ? first : await createNode({ visitor: true, bootstrap, log: () => {} })
+        kept.members.length === 0
+          ? first
+          : await createNode({ visitor: true, bootstrap, log: () => {} })
       const swarm = await node.topics.join('crowd', { maxPeers })
       swarm.on('peer', (socket) => socket.on('data', () => kept.heard.add(socket)))
       kept.members.push({ node, swarm })
     }
   }
   const shareOf = (at: number): number => Math.ceil((Number(size) - at) / LAPTOPS)
-  await Promise.all(laptops.map((laptop, at) => laptop.run(populate, shareOf(at), bootstrap, maxPeers)))
+  await Promise.all(
+    laptops.map((laptop, at) => laptop.run(populate, shareOf(at), bootstrap, maxPeers))
+  )
 
   /** Each survey also sends a byte on each socket. */
   const view = ({ kept }: Scope<Crowd>) =>
@@ -211,7 +238,9 @@ export async function runSwarmCrowd(
   const heals = async (what: string): Promise<void> => {
     const begun = performance.now()
     await pause(1_000)
-    await Promise.all(laptops.map((laptop) => laptop.run(({ kept }: Scope<Crowd>) => kept.heard.clear())))
+    await Promise.all(
+      laptops.map((laptop) => laptop.run(({ kept }: Scope<Crowd>) => kept.heard.clear()))
+    )
     let members: ReturnType<typeof view> = []
     let reached = new Set<string>()
     const isWhole = async (): Promise<boolean> => {
@@ -231,7 +260,11 @@ export async function runSwarmCrowd(
     }
     const state = () =>
       `${members.length} peers with ${range('sockets')} sockets, and ${range('connected')} connected nodes`
-    await until(isWhole, () => `${what}, one swarm of ${state()}; the first reaches ${reached.size}`, 400_000)
+    await until(
+      isWhole,
+      () => `${what}, one swarm of ${state()}; the first reaches ${reached.size}`,
+      400_000
+    )
     console.log(
       `${what}: after ${Math.round((performance.now() - begun) / 1_000)} s, one swarm of ${state()}`
     )
@@ -242,7 +275,9 @@ export async function runSwarmCrowd(
   await heals('a third has crashed')
   const loads = await Promise.all(
     servers.map((server) =>
-      server.run(({ node }) => node.libp2p.getConnections().flatMap(({ streams }) => streams).length)
+      server.run(
+        ({ node }) => node.libp2p.getConnections().flatMap(({ streams }) => streams).length
+      )
     )
   )
   servers[loads.indexOf(Math.max(...loads))]!.kill()

@@ -24,7 +24,11 @@ export class Terminal {
     for (const name of ['.bin', '.lib']) mkdirSync(join(this.folder, name))
     for (const [name, script] of Object.entries(COMMANDS))
       writeFileSync(join(this.folder, '.bin', name), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
-    this.env = { ...process.env, HOME: this.folder, PATH: `${this.folder}/.bin:${process.env.PATH}` }
+    this.env = {
+      ...process.env,
+      HOME: this.folder,
+      PATH: `${this.folder}/.bin:${process.env.PATH}`
+    }
   }
 
   /** Starts a command, and does not wait for it. */
@@ -58,7 +62,11 @@ export class Terminal {
       last = out + err
       return code === 0 && pattern.test(out)
     }
-    await until(succeeds, () => `${pattern} from "${command}" at ${this.machine.name}:\n${last}`, LIMIT_MS)
+    await until(
+      succeeds,
+      () => `${pattern} from "${command}" at ${this.machine.name}:\n${last}`,
+      LIMIT_MS
+    )
     return last
   }
 }

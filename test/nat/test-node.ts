@@ -17,7 +17,11 @@ export class TestNode {
   constructor(internet: Internet, machine: Machine, given: CreateNodeOptions, from = 'halley') {
     this.machine = machine
     const options = { listen: ['/ip4/0.0.0.0/tcp/4001'], workers: 1, ...given }
-    this.#process = internet.start(machine, [`${import.meta.dirname}/node.ts`, JSON.stringify(options), from])
+    this.#process = internet.start(machine, [
+      `${import.meta.dirname}/node.ts`,
+      JSON.stringify(options),
+      from
+    ])
   }
 
   async started(): Promise<this> {
@@ -30,7 +34,9 @@ export class TestNode {
         const said = JSON.parse(line)
         if (said.number !== undefined) return this.#waiting.get(said.number)?.(said)
         this.id = said.id
-        this.addresses = said.addresses.filter((address: string) => !/\/(127\.0\.0\.1|::1)\//.test(address))
+        this.addresses = said.addresses.filter(
+          (address: string) => !/\/(127\.0\.0\.1|::1)\//.test(address)
+        )
         resolve()
       })
     })

@@ -44,7 +44,9 @@ export async function runVisitors(internet: Internet, words: readonly string[]):
     visit('eve', routers[0], 12)
   ])
   const addresses = await until(async () => {
-    const relayed = (await ann.ask<Status>('status')).addresses.filter((one) => one.includes('/p2p-circuit'))
+    const relayed = (await ann.ask<Status>('status')).addresses.filter((one) =>
+      one.includes('/p2p-circuit')
+    )
     return relayed.length > 0 && relayed
   }, 'an address at a relay')
   for (const other of others) {
@@ -63,7 +65,11 @@ async function announceWithoutRelay(internet: Internet, router: Machine): Promis
   const server = await new TestNode(internet, machine, { n: 1, r: 1, w: 1, relay: 0 }).started()
   const visit = async (name: string, host: number, ip: string) => {
     const options = { listen: [`/ip4/${ip}/tcp/4001`], bootstrap: server.addresses, visitor: true }
-    const node = await new TestNode(internet, await internet.home(name, router, host), options).started()
+    const node = await new TestNode(
+      internet,
+      await internet.home(name, router, host),
+      options
+    ).started()
     await until(async () => (await node.ask<Status>('status')).peers === 1, 'the server')
     return node
   }

@@ -3,7 +3,12 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { Client } from '@halley/local-client'
 import { sha256 } from '@halley/model'
-import { createTestNetwork, type TestNetwork, type TestNetworkOptions, type TestNode } from '@halley/testing'
+import {
+  createTestNetwork,
+  type TestNetwork,
+  type TestNetworkOptions,
+  type TestNode
+} from '@halley/testing'
 import { createOperatorKey } from 'halley'
 import { classCode } from '../support/class-code.ts'
 
@@ -61,7 +66,10 @@ async function changeRecord(
 
 for (const ordered of [true, false]) {
   const kind = ordered ? 'ordered' : 'always-writable'
-  const [first, second] = [await wallet(ordered), await wallet(ordered, 'pin() { return this.#pin }')]
+  const [first, second] = [
+    await wallet(ordered),
+    await wallet(ordered, 'pin() { return this.#pin }')
+  ]
   const objectsOf = (node: TestNode) => (ordered ? node.ordered : node)
 
   test(`a class without a key belongs to the node that first deployed it: ${kind}`, async () => {
@@ -82,9 +90,14 @@ for (const ordered of [true, false]) {
         () => classes.hold('wallet', 1_000),
         () => classes.remove('wallet'),
         () => classes.remove('wallet', { force: true }),
-        () => (ordered ? stranger.ordered : stranger).import('wallet/ann', [{ value: { pin: '0' } }])
+        () =>
+          (ordered ? stranger.ordered : stranger).import('wallet/ann', [{ value: { pin: '0' } }])
       ])
-        await assert.rejects(command(), { ...REFUSED, message: /belongs to the node n0/ }, String(command))
+        await assert.rejects(
+          command(),
+          { ...REFUSED, message: /belongs to the node n0/ },
+          String(command)
+        )
     }
     assert.equal(await exists(visitor), true)
 
@@ -107,13 +120,18 @@ for (const ordered of [true, false]) {
         const [key, objects] = [`wallet/${stranger.id}`, objectsOf(stranger)]
         await open(stranger, stranger.id)
         await assert.rejects(objects.delete(key), { ...REFUSED, message: /give it an onDelete/ })
-        await assert.rejects(objects.delete(key, { ownerKey: createOperatorKey().privateKey }), REFUSED)
+        await assert.rejects(
+          objects.delete(key, { ownerKey: createOperatorKey().privateKey }),
+          REFUSED
+        )
         await assert.rejects(objects.delete(key, { force: true }), REFUSED)
         await assert.rejects(objects.deploy(key, { code: SHOW_STATE }), REFUSED)
         for (const update of [false, true]) {
           await assert.rejects(objects.put(key, { value: {}, update }), { name: 'HalleyError' })
           for (const target of [key, 'wallet/free'])
-            await assert.rejects(objects.put(target, { code: SHOW_STATE, update }), { name: 'HalleyError' })
+            await assert.rejects(objects.put(target, { code: SHOW_STATE, update }), {
+              name: 'HalleyError'
+            })
         }
         await assert.rejects(objects.deploy(key, { code: SHOW_STATE, dryRun: true }), REFUSED)
         await assert.rejects(objects.get(key), { message: /is not public/ })
@@ -172,8 +190,12 @@ test('the nodes that store a class refuse a node that skips its own checks', asy
     { version: 2, hash: sha256(second), mode: 'upgrade' },
     { version: 1, hash: sha256(first), mode: 'remove' }
   ] as const)
-    await assert.rejects(settled(network, raw.get('wallet/ann', {}, terms)), { code: 'CLASS_UNAVAILABLE' })
-  await assert.rejects(settled(network, raw.delete(`halley:source/${sha256(first)}`)), { code: 'REFUSED' })
+    await assert.rejects(settled(network, raw.get('wallet/ann', {}, terms)), {
+      code: 'CLASS_UNAVAILABLE'
+    })
+  await assert.rejects(settled(network, raw.delete(`halley:source/${sha256(first)}`)), {
+    code: 'REFUSED'
+  })
   const { versions } = (await author.ordered.exportOne('wallet/ann')).objects[0]!
   await assert.rejects(settled(network, raw.restore('wallet/bob', versions)), REFUSED)
   assert.equal(await exists(author), true)
@@ -237,7 +259,10 @@ test('an imported class without a key, and its releases, belong to the importing
   await using nodes = await start()
   const { author, member: importer } = nodes
   for (const key of [CATALOG, RELEASES])
-    await importer.ordered.import(key, (await source.author.ordered.exportOne(key)).objects[0]!.versions)
+    await importer.ordered.import(
+      key,
+      (await source.author.ordered.exportOne(key)).objects[0]!.versions
+    )
   await assert.rejects(author.classes.deploy('wallet', { code: second }), REFUSED)
   await importer.classes.deploy('wallet', { code: second })
   await assert.rejects(author.releases.add({}), REFUSED)

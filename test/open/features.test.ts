@@ -32,7 +32,10 @@ for (const feature of FEATURES)
 hooks.deregister()
 
 test('each sample and exception names a test of features.ts', () => {
-  const parts = FEATURES.flatMap(({ sample = [], except = {} }) => [...sample, ...Object.keys(except)])
+  const parts = FEATURES.flatMap(({ sample = [], except = {} }) => [
+    ...sample,
+    ...Object.keys(except)
+  ])
   assert.deepEqual(state.matched, new Set(parts))
 })
 for (const declareSuite of suites) declareSuite()

@@ -20,7 +20,9 @@ const SLOW = 'it takes many seconds, and shorter tests cover the feature'
 
 export const FEATURES: readonly Feature[] = [
   {
-    files: testing('{answers,code,coordinates,copies,nat,rejected,replication,unanswered,value-types}'),
+    files: testing(
+      '{answers,code,coordinates,copies,nat,rejected,replication,unanswered,value-types}'
+    ),
     except: {
       'for concurrent versions with other code':
         'these are rivals, among which a pin selects (seniority.test.ts)'
@@ -47,7 +49,8 @@ export const FEATURES: readonly Feature[] = [
   { files: 'examples/{password,pub-sub,recursive-get}/simulated.test.ts' },
   { files: 'examples/{access-log,lifetimes,rendezvous}/simulated.test.ts', sample: [] },
   {
-    files: 'examples/{replica-monitor,replication,self-destruct,smart-replication}/simulated.test.ts',
+    files:
+      'examples/{replica-monitor,replication,self-destruct,smart-replication}/simulated.test.ts',
     sample: []
   },
   {
@@ -61,13 +64,21 @@ export const FEATURES: readonly Feature[] = [
   },
   {
     files: testing('outbox'),
-    sample: ['messages create their receiver', 'a webhook is repeated with one id', 'the largest arguments'],
+    sample: [
+      'messages create their receiver',
+      'a webhook is repeated with one id',
+      'the largest arguments'
+    ],
     except: { 'for longer than receipts are kept': SLOW }
   },
   {
     files: testing('rows'),
     exports: true,
-    sample: ['all nodes crashing loses none', 'reading past the limits', 'an import replaces the rows']
+    sample: [
+      'all nodes crashing loses none',
+      'reading past the limits',
+      'an import replaces the rows'
+    ]
   },
   {
     files: testing('indexes'),
@@ -78,7 +89,11 @@ export const FEATURES: readonly Feature[] = [
   {
     files: testing('classes'),
     exports: true,
-    sample: ['and idle ones by the sweep', 'on each side of a split', 'a visitor creates instances'],
+    sample: [
+      'and idle ones by the sweep',
+      'on each side of a split',
+      'a visitor creates instances'
+    ],
     except: { '(always-writable, ring)': SLOW, 'methods know their user': LOGIN }
   },
   {

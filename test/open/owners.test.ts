@@ -55,11 +55,18 @@ test('only the holder of the key changes a class, through any node', async () =>
   for (const stranger of [{}, asBob]) {
     for (const code of [first, second])
       await assert.rejects(other.classes.deploy('notes', { code, ...stranger }), REFUSED)
-    await assert.rejects(other.classes.deploy('notes', { code: first, dryRun: true, ...stranger }), REFUSED)
+    await assert.rejects(
+      other.classes.deploy('notes', { code: first, dryRun: true, ...stranger }),
+      REFUSED
+    )
     await assert.rejects(other.classes.rollback('notes', 1, stranger), REFUSED)
     await assert.rejects(other.classes.remove('notes', stranger), REFUSED)
     await assert.rejects(other.ordered.import(CATALOG, catalog, stranger), REFUSED)
-    for (const versions of [diary, [{ value: { text: 'theirs' } }], [{ value: null, expiresAt: 2 ** 44 }]])
+    for (const versions of [
+      diary,
+      [{ value: { text: 'theirs' } }],
+      [{ value: null, expiresAt: 2 ** 44 }]
+    ])
       await assert.rejects(other.ordered.import('notes/diary', versions, stranger), REFUSED)
   }
   assert.equal((await own.classes.call('notes', 'diary', 'read')).value, before)
@@ -87,7 +94,10 @@ test('a modified node that is no replica can change neither the catalog nor the 
   await other.classes.pause('notes', asAnn)
   await other.classes.resume('notes', asAnn)
   await other.classes.hold('notes', 0, asAnn)
-  await other.classes.deploy('notes', { code: first, ownerProof: proveOwner(ann.privateKey, network.time) })
+  await other.classes.deploy('notes', {
+    code: first,
+    ownerProof: proveOwner(ann.privateKey, network.time)
+  })
   await other.classes.call('notes', 'diary', 'write', ['mine'])
   const theirs = await notes(3)
   await other.classes.deploy('theirs', { code: theirs, ...asBob })
@@ -142,19 +152,24 @@ test('a modified node that is no replica can change neither the catalog nor the 
 test('a node that is no replica imports instances under free keys only for their owner', async (t) => {
   await using network = await createTestNetwork({ nodes: 3, open: true })
   const [own] = network.nodes as [TestNode]
-  const [importer, liar] = [await network.join({ visitor: true }), await network.join({ visitor: true })]
+  const [importer, liar] = [
+    await network.join({ visitor: true }),
+    await network.join({ visitor: true })
+  ]
   await own.classes.deploy('notes', { code: first, ...asAnn })
   const [restores, puts] = [
     t.mock.method(Client.prototype, 'restore'),
     t.mock.method(Client.prototype, 'put')
   ]
-  const seed = (id: string) => importer.ordered.import(`notes/${id}`, [{ value: { text: id } }], asAnn)
+  const seed = (id: string) =>
+    importer.ordered.import(`notes/${id}`, [{ value: { text: id } }], asAnn)
   const read = async (id: string) => (await own.classes.call('notes', id, 'read')).value
   await Promise.all([seed('a'), seed('b')])
   assert.deepEqual([await read('a'), await read('b')], ['a 1', 'b 1'])
 
   const instance = await exported(own, 'notes/a')
-  const forge = (client: unknown) => outcomeIn(network)((client as Client).restore('notes/c', instance))
+  const forge = (client: unknown) =>
+    outcomeIn(network)((client as Client).restore('notes/c', instance))
   const importersClient = restores.mock.calls.at(-1)?.this
   await liar.ordered.import('free', [{ value: 1 }])
   assert.equal(await forge(restores.mock.calls.at(-1)?.this), 'NOT_OWNER')
@@ -175,7 +190,12 @@ test('a modified node that is no replica can neither replace nor destroy the pag
   await other.classes.deploy('notes', { code: first, ...asAnn })
   const raw = puts.mock.calls.find(({ arguments: [key] }) => key === CATALOG)?.this as Client
   const releases = releasesOf(
-    { clients: { ordered: raw }, hasGroups: async () => true, wall: () => network.time, open: {} } as never,
+    {
+      clients: { ordered: raw },
+      hasGroups: async () => true,
+      wall: () => network.time,
+      open: {}
+    } as never,
     { api: other.classes, catalog: { records: new Map() } } as never
   )
   const piece = new Uint8Array([1, 2, 3])
@@ -194,7 +214,10 @@ test('a modified node that is no replica can neither replace nor destroy the pag
   }
   for (const [key, value] of Object.entries(stored)) {
     const refusal = key === RELEASES ? 'NOT_OWNER' : 'REFUSED'
-    assert.equal(await outcome(raw.put(key, { value }, proveOwner(bob.privateKey, network.time))), refusal)
+    assert.equal(
+      await outcome(raw.put(key, { value }, proveOwner(bob.privateKey, network.time))),
+      refusal
+    )
     assert.equal(await outcome(raw.restore(key, [{ value }])), refusal)
     assert.equal(await outcome(raw.delete(key)), refusal)
     assert.equal(await outcome(raw.put(key, { code: 'export default {}' })), 'REFUSED')

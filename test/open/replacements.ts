@@ -11,7 +11,9 @@ export { test as it }
 /** The feature whose file is being loaded or run, and the parts of names that have matched a test. */
 export const state: { feature?: Feature; readonly matched: Set<string> } = { matched: new Set() }
 
-export function createTestNetwork(options: testing.TestNetworkOptions = {}): Promise<testing.TestNetwork> {
+export function createTestNetwork(
+  options: testing.TestNetworkOptions = {}
+): Promise<testing.TestNetwork> {
   const allowExport = state.feature?.exports ? ['*'] : []
   return testing.createTestNetwork({ open: true, allowExport, ...options })
 }

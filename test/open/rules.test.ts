@@ -24,7 +24,11 @@ async function withPlayers({ nodes }: TestNetwork): Promise<readonly [TestNode, 
   return [first, second]
 }
 
-async function warningsOf({ nodes }: TestNetwork, name: string, code: Promise<string>): Promise<string> {
+async function warningsOf(
+  { nodes }: TestNetwork,
+  name: string,
+  code: Promise<string>
+): Promise<string> {
   return (await nodes[0]!.classes.deploy(name, { code: await code })).warnings!.join('\n')
 }
 
@@ -33,16 +37,28 @@ test('a class has the limits of a stranger, and its first deploy says so', async
   await using open = await createTestNetwork({ nodes: 3, open: true })
   assert.match(await warningsOf(open, 'counter', counterCode(1, busy)), /only 100,000 instructions/)
   assert.doesNotMatch(await warningsOf(open, 'counter', counterCode(2, busy)), /instructions/)
-  await assert.rejects(open.nodes[0]!.classes.call('counter', 'a', 'spin'), { code: 'INSTRUCTIONS_EXCEEDED' })
+  await assert.rejects(open.nodes[0]!.classes.call('counter', 'a', 'spin'), {
+    code: 'INSTRUCTIONS_EXCEEDED'
+  })
 })
 
 test('a deploy names each feature that will not work, and only on an open network', async () => {
   const withHost = (members: string) =>
-    classCode(`import { comet, limits } from 'halley-dht/object'\nexport default class Thing { ${members} }`)
+    classCode(
+      `import { comet, limits } from 'halley-dht/object'\nexport default class Thing { ${members} }`
+    )
   const features = [
     ['index', player(), /queries of indexes fail/],
-    ['cache', withHost("read() { return comet.cached('one', () => 1) }"), /comet.cached keeps nothing/],
-    ['limits', withHost('static limits = limits({ instructions: 5_000 })'), /static limits has no effect/]
+    [
+      'cache',
+      withHost("read() { return comet.cached('one', () => 1) }"),
+      /comet.cached keeps nothing/
+    ],
+    [
+      'limits',
+      withHost('static limits = limits({ instructions: 5_000 })'),
+      /static limits has no effect/
+    ]
   ] as const
   await using open = await createTestNetwork({ nodes: 3, open: true })
   await using closed = await createTestNetwork({ nodes: 3 })
@@ -55,7 +71,10 @@ test('a deploy names each feature that will not work, and only on an open networ
   await open.nodes[0]!.classes.call('index', 'ann', 'win', [1])
   assert.equal((await open.nodes[2]!.classes.callQuery('index', 'top')).value, 'ann')
   const code = await classCode('export default async function flow() { return 1 }')
-  await assert.rejects(open.nodes[0]!.classes.deploy('flow', { code }), /workflows need a private cluster/)
+  await assert.rejects(
+    open.nodes[0]!.classes.deploy('flow', { code }),
+    /workflows need a private cluster/
+  )
 })
 
 test('each node counts its part of the instances and index entries, and marks it', async () => {
@@ -68,7 +87,10 @@ test('each node counts its part of the instances and index entries, and marks it
   for (const { classes, ordered } of network.nodes) {
     for (const name of ['player', 'merging'] as const) {
       const [status, page] = [await classes.status(name), await classes.instances(name)]
-      assert.deepEqual([page.instances.length, page.isPartial], [status.instances, status.isPartial])
+      assert.deepEqual(
+        [page.instances.length, page.isPartial],
+        [status.instances, status.isPartial]
+      )
       assert.equal(status.isPartial, status.silent.length > 0 || undefined)
       sums[name] += status.instances
     }
@@ -83,7 +105,10 @@ test('each node counts its part of the instances and index entries, and marks it
     await assert.rejects(ordered.keys(), { code: 'NOT_A_HOME' })
     await assert.rejects(classes.callQuery('player', 'top'), { code: 'NOT_A_HOME' })
   }
-  const [members, copies] = [3 * IDS.length, IDS.flatMap((id) => network.replicas(`merging/${id}`)).length]
+  const [members, copies] = [
+    3 * IDS.length,
+    IDS.flatMap((id) => network.replicas(`merging/${id}`)).length
+  ]
   assert.deepEqual(sums, { player: members, merging: copies, entries: members, keys: members })
 })
 
@@ -129,14 +154,21 @@ test('with only allowQuery, a query fails until an upgrade of indexed fields has
   await using network = await createTestNetwork({ open: true, allowQuery: ['*'], story: false })
   const [{ classes }] = await withPlayers(network)
   const code = await player("'score', 'level'", 'onUpgrade() { this.score *= -1 }')
-  assert.doesNotMatch((await classes.deploy('player', { code, percent: 50 })).warnings!.join(), /NOT_A_HOME/)
+  assert.doesNotMatch(
+    (await classes.deploy('player', { code, percent: 50 })).warnings!.join(),
+    /NOT_A_HOME/
+  )
   await assert.rejects(classes.callQuery('player', 'top'), {
     code: 'INDEX_BUILDING',
     message: /may not copy/
   })
   await classes.deploy('player', { code })
-  await network.until(async () => (await classes.list())[0]?.versions.at(-1)?.isIndexed === true, '5m')
-  for (const node of network.nodes) assert.equal((await node.classes.callQuery('player', 'top')).value, 'a')
+  await network.until(
+    async () => (await classes.list())[0]?.versions.at(-1)?.isIndexed === true,
+    '5m'
+  )
+  for (const node of network.nodes)
+    assert.equal((await node.classes.callQuery('player', 'top')).value, 'a')
 })
 
 test('the nodes take turns to upgrade and to remove the instances that only they can list', async () => {
@@ -161,5 +193,8 @@ test('the nodes take turns to upgrade and to remove the instances that only they
 })
 
 test('allowExport takes the names of nodes', async () => {
-  await assert.rejects(createTestNetwork({ open: true, allowExport: ['n9'] }), /allowExport names n9/)
+  await assert.rejects(
+    createTestNetwork({ open: true, allowExport: ['n9'] }),
+    /allowExport names n9/
+  )
 })

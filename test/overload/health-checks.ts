@@ -24,7 +24,9 @@ export function beginHealthChecks(world: World, server: Server, prng: Prng): voi
       return host.disk.state.keys
     }
   }
-  const peers = world.overlay.contacts(host.id).map((id) => ({ id, addresses: [], connected: true }))
+  const peers = world.overlay
+    .contacts(host.id)
+    .map((id) => ({ id, addresses: [], connected: true }))
   const health = new Health(disk, () => {}, clock)
   health.begin({
     node: host.node as Node,

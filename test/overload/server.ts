@@ -72,7 +72,8 @@ export class Server {
     if (this.#unreadMs >= BEHIND_MS && isGone()) return
     const start = (ended: (now: Millis) => void): void => this.#start(client, ended)
     const drop = (why: 'refused' | 'gone'): void => {
-      if (why === 'refused') this.host.after(this.cpu.charge('messageMs'), () => client.settle('BUSY'))
+      if (why === 'refused')
+        this.host.after(this.cpu.charge('messageMs'), () => client.settle('BUSY'))
     }
     const ended = queue.tryStart(this.#now)
     if (ended !== undefined) return start(ended)

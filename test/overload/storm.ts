@@ -4,7 +4,14 @@
 import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { NODE_DEFAULTS, Node } from '@halley/cores'
-import { type ClientResponse, createPrng, encodeValue, type Key, type Millis, type Prng } from '@halley/model'
+import {
+  type ClientResponse,
+  createPrng,
+  encodeValue,
+  type Key,
+  type Millis,
+  type Prng
+} from '@halley/model'
 import { Cpu, emptyWorld, type TraceEvent, type World } from '@halley/simulator'
 import { beginHealthChecks } from './health-checks.ts'
 import { type Outcome, PATIENCE_MS, Server } from './server.ts'
@@ -106,8 +113,11 @@ export class Storm {
     return {
       calmCpu: Math.round((100 * usedMs) / (nodes * calmSeconds * 1_000)),
       good: { calm: percentGood(calm), trigger: percentGood(trigger), after: percentGood(after) },
-      goodBySecond: [...calm, ...trigger, ...after].map((second) => Math.round(percentGood([second]))),
-      recoverySeconds: after.findLastIndex((second) => percentGood([second]) < RECOVERED_PERCENT) + 1,
+      goodBySecond: [...calm, ...trigger, ...after].map((second) =>
+        Math.round(percentGood([second]))
+      ),
+      recoverySeconds:
+        after.findLastIndex((second) => percentGood([second]) < RECOVERED_PERCENT) + 1,
       outcomes: this.#outcomes,
       messages,
       acknowledged: this.#written.length,
@@ -182,7 +192,8 @@ export class Storm {
     for (const key of this.#written) {
       const answered = (response: ClientResponse): void => {
         const replies = response.ok && response.op === 'get' ? response.replies : []
-        if (replies.some(({ value }) => isDeepStrictEqual(value, encodeValue(key)))) missing.delete(key)
+        if (replies.some(({ value }) => isDeepStrictEqual(value, encodeValue(key))))
+          missing.delete(key)
       }
       this.#world.ask(this.#prng.pick(this.#names), 'checker', { op: 'get', key }, { answered })
       this.#world.agenda.pass(0.1)

@@ -34,7 +34,8 @@ export function pageOf(path: string): Page {
 
 /** The blocks of the section that first shows this code. Tests find their place by code, so that a page can be reworded freely. */
 export function sectionWith({ blocks }: Page, code: string): Block[] {
-  const { section } = blocks.find(({ text }) => text.includes(code)) ?? assert.fail(`no block has ${code}`)
+  const { section } =
+    blocks.find(({ text }) => text.includes(code)) ?? assert.fail(`no block has ${code}`)
   return blocks.filter((block) => block.section === section)
 }
 

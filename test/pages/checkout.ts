@@ -35,7 +35,10 @@ exec "$@"
 `
 
 /** @param env environment variables for all commands */
-export async function openCheckout(t: TestContext, env: Readonly<Record<string, string>>): Promise<Checkout> {
+export async function openCheckout(
+  t: TestContext,
+  env: Readonly<Record<string, string>>
+): Promise<Checkout> {
   const folder = await mkdtemp(join(tmpdir(), 'halley-pages-'))
   for (const name of await readdir(ROOT))
     if (!LEFT_OUT.has(name)) await symlink(join(ROOT, name), join(folder, name))

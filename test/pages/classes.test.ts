@@ -13,7 +13,9 @@ test('the class of the page on classes gives a seat to one of five callers', asy
   const { text } = pageOf('docs/build/classes.md').blocks.find(({ language }) => language === 'ts')!
   await using network = await createTestNetwork({ story: false })
   await network.nodes[0]!.classes.deploy('seats', { code: await classCode(text) })
-  const booked = network.nodes.map(({ classes }) => classes.call('seats', 'concert-7', 'book', [12]))
+  const booked = network.nodes.map(({ classes }) =>
+    classes.call('seats', 'concert-7', 'book', [12])
+  )
   const refused = (await Promise.allSettled(booked)).flatMap((one) =>
     'reason' in one ? one.reason.code : []
   )
@@ -21,7 +23,9 @@ test('the class of the page on classes gives a seat to one of five callers', asy
 })
 
 test('the notebook of the page on caches keeps the edits that it accepts and no others, however many there are', async () => {
-  const { text } = pageOf('docs/build/rows.md').blocks.find(({ text }) => text.includes('class Notebook '))!
+  const { text } = pageOf('docs/build/rows.md').blocks.find(({ text }) =>
+    text.includes('class Notebook ')
+  )!
   const codeOf = (source: string) =>
     classCode(source.replace("'yjs'", JSON.stringify(fileURLToPath(import.meta.resolve('yjs')))))
   const code = await codeOf(text)
@@ -46,7 +50,9 @@ test('the notebook of the page on caches keeps the edits that it accepts and no 
   await type(doc, 'z'.repeat(49_480))
   for (const typed of '!'.repeat(515)) await type(doc, typed)
   // A deploy drops the cache.
-  await classes.deploy('notebook', { code: await codeOf(text.replace('text() {', 'other() {}\n  text() {')) })
+  await classes.deploy('notebook', {
+    code: await codeOf(text.replace('text() {', 'other() {}\n  text() {'))
+  })
   assert.equal(doc.getText().length, 100_000)
   assert.ok((await classes.call('notebook', 'n', 'text', [])).value === doc.getText().toString())
 })
@@ -73,7 +79,10 @@ test('the auction of the page on timers closes ten minutes after the last bid', 
     await network.advance('9m')
   }
   await network.advance('2m')
-  assert.deepEqual((await classes.call('auction', 'vase', 'status', [])).value, { highest: 3, closed: true })
+  assert.deepEqual((await classes.call('auction', 'vase', 'status', [])).value, {
+    highest: 3,
+    closed: true
+  })
 })
 
 test('the tags of the page on consistency are added on each side that has a quorum of nodes', async () => {
@@ -90,37 +99,52 @@ test('the tags of the page on consistency are added on each side that has a quor
   await Promise.all(
     [here!, there!].map(({ classes }, at) => classes.call('tags', 'a', 'add', [`tag ${at + 1}`]))
   )
-  await assert.rejects(alone!.classes.call('tags', 'a', 'add', ['lost']), { code: 'READ_QUORUM_UNMET' })
+  await assert.rejects(alone!.classes.call('tags', 'a', 'add', ['lost']), {
+    code: 'READ_QUORUM_UNMET'
+  })
   network.heal()
   await network.advance('2m')
-  const states = network.replicas('tags/a').flatMap(({ versions }) => versions.map(({ state }) => state))
+  const states = network
+    .replicas('tags/a')
+    .flatMap(({ versions }) => versions.map(({ state }) => state))
   assert.deepEqual(states, Array(3).fill({ tags: new Set(['tag 0', 'tag 1', 'tag 2']) }))
 })
 
 test('the profile of the page on new versions keeps its name through two upgrades', async () => {
   await using network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false })
   const { classes } = network.nodes[0]!
-  const first = "export default class Profile { name = ''; rename(name: string) { this.name = name } }"
+  const first =
+    "export default class Profile { name = ''; rename(name: string) { this.name = name } }"
   await classes.deploy('profile', { code: await classCode(first) })
   await classes.call('profile', 'ann', 'rename', ['Ann'])
-  const { text } = pageOf('docs/build/deploying.md').blocks.find(({ language }) => language === 'ts')!
+  const { text } = pageOf('docs/build/deploying.md').blocks.find(
+    ({ language }) => language === 'ts'
+  )!
   for (const method of ['second', 'third']) {
     const source = text.replace(/}\n$/, `${method}() { return { ...this } }\n}`)
     await classes.deploy('profile', { code: await classCode(source) })
-    assert.deepEqual((await classes.call('profile', 'ann', method, [])).value, { displayName: 'Ann' })
+    assert.deepEqual((await classes.call('profile', 'ann', method, [])).value, {
+      displayName: 'Ann'
+    })
   }
 })
 
 test('the seat of the page on Durable Objects is freed after ten minutes, unless it is confirmed', async () => {
-  const [source, calls] = sectionWith(pageOf('docs/start/durable-objects.md'), 'export default class Seat ')
+  const [source, calls] = sectionWith(
+    pageOf('docs/start/durable-objects.md'),
+    'export default class Seat '
+  )
   await using network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false })
   const node = network.nodes[0]!
   await node.classes.deploy('seat', { code: await classCode(source!.text) })
-  const call = (id: string, method: string, ...args: string[]) => node.classes.call('seat', id, method, args)
+  const call = (id: string, method: string, ...args: string[]) =>
+    node.classes.call('seat', id, method, args)
   const holderOf = async (id: string) => (await call(id, 'holder')).value
 
   const program = stripTypeScriptTypes(`export default async (client) => {\n${calls!.text}}`)
-  const { default: holdAndConfirm } = await import(`data:text/javascript,${encodeURIComponent(program)}`)
+  const { default: holdAndConfirm } = await import(
+    `data:text/javascript,${encodeURIComponent(program)}`
+  )
   await holdAndConfirm(node)
   await call('other', 'hold', 'ben')
   await assert.rejects(call('other', 'hold', 'cat'), { code: 'SEAT_TAKEN' })
@@ -137,7 +161,10 @@ test('the board of the page on rooms does what the page says of it', async () =>
   await network.nodes[0]!.classes.deploy('board', { code: await classOn('docs/build/rooms.md') })
   const { text } = pageOf('docs/build/rooms.md').blocks.at(-1)!
   const body = stripTypeScriptTypes(`async function shown() {${text}\nreturn [ada, bob] }`)
-  const [ada, bob] = await new Function('network', 'assert', `${body}\nreturn shown()`)(network, assert)
+  const [ada, bob] = await new Function('network', 'assert', `${body}\nreturn shown()`)(
+    network,
+    assert
+  )
   await assert.rejects(network.nodes[2]!.room('board', 'plans', { args: ['Bob'] }).ready, {
     code: 'NAME_TAKEN'
   })
@@ -150,7 +177,9 @@ test('the board of the page on rooms does what the page says of it', async () =>
 })
 
 test('the game loop of the page on rooms ticks while somebody plays, and no longer', async () => {
-  const { text } = pageOf('docs/build/rooms.md').blocks.find(({ text }) => text.includes('class Game '))!
+  const { text } = pageOf('docs/build/rooms.md').blocks.find(({ text }) =>
+    text.includes('class Game ')
+  )!
   await using network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false })
   const node = network.nodes[0]!
   await node.classes.deploy('game', { code: await classCode(text) })

@@ -7,7 +7,9 @@ import { nonEmpty } from '../support/non-empty.ts'
 import { pageOf, withLongTimeouts } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 
-test('the program prints what its comments say, and the test passes', { skip: NO_SHELL }, async (t) => {
+test('the program prints what its comments say, and the test passes', {
+  skip: NO_SHELL
+}, async (t) => {
   const blocks = pageOf('docs/start/dht.md').blocks.flatMap(({ language, text }) =>
     language === 'js' ? text : []
   )
@@ -17,7 +19,9 @@ test('the program prints what its comments say, and the test passes', { skip: NO
   await writeFile(join(checkout.folder, 'examples/dht.test.mjs'), blocks.at(-1)!)
 
   const ran = await checkout.run('node examples/dht.mjs 2>&1')
-  const promised = nonEmpty([...program.matchAll(/console\.log.* \/\/ (.*)/g)]).map(([, line]) => line)
+  const promised = nonEmpty([...program.matchAll(/console\.log.* \/\/ (.*)/g)]).map(
+    ([, line]) => line
+  )
   assert.deepEqual([ran.code, ran.out.trim().split('\n')], [0, promised])
 
   const tested = await checkout.run('node --test examples/dht.test.mjs')

@@ -123,7 +123,10 @@ test('the guide works word for word', { skip: NO_SHELL }, async (t) => {
 
   await t.test('the page works in production', { skip: NO_BROWSER }, async () => {
     const [, token] = /^call:board (\S+)$/m.exec(await readFile(fileOf(tokens!), 'utf8'))!
-    await writeFile(fileOf('public/halley.json'), JSON.stringify({ nodes: [env.HALLEY_NODE], token }))
+    await writeFile(
+      fileOf('public/halley.json'),
+      JSON.stringify({ nodes: [env.HALLEY_NODE], token })
+    )
     const page = await open(`${site}/index.html`)
     await post(page, 'in production')
     await page.getByRole('listitem').getByText('in production').waitFor()

@@ -23,7 +23,10 @@ interface Target {
   readonly puts?: readonly Record<string, Value>[]
   readonly gets?: readonly Record<string, Value>[]
   /** The largest request that the object takes, which is repeated until the object is full. */
-  readonly fill?: readonly [times: number, request: (attacker: Handle, at: number) => Promise<unknown>]
+  readonly fill?: readonly [
+    times: number,
+    request: (attacker: Handle, at: number) => Promise<unknown>
+  ]
   /** Checks that the object still does what it promises. */
   readonly check: (maker: Handle) => Promise<void>
   /**
@@ -40,7 +43,19 @@ const HOUR = 3_600_000
 const SIGNER = createOperatorKey()
 
 const ODD: readonly Value[] = [
-  ...[null, true, -1, 0.5, 1e308, 2n ** 70n, Number.NaN, '', '__proto__', 'constructor', 'x'.repeat(40_000)],
+  ...[
+    null,
+    true,
+    -1,
+    0.5,
+    1e308,
+    2n ** 70n,
+    Number.NaN,
+    '',
+    '__proto__',
+    'constructor',
+    'x'.repeat(40_000)
+  ],
   ...[[], [[]], {}, { length: 1e9 }, new Uint8Array(3)]
 ]
 
@@ -254,14 +269,20 @@ async function codeOf({ source }: Target): Promise<string> {
   if (typeof source === 'string') return readObject(join(ROOT, 'examples', source))
   const [page, word] = source
   return (
-    pageOf(page).blocks.find(({ text }) => text.includes(word))?.text ?? assert.fail(`no object in ${page}`)
+    pageOf(page).blocks.find(({ text }) => text.includes(word))?.text ??
+    assert.fail(`no object in ${page}`)
   )
 }
 
 /** The requests, odd values in their place, and the requests with an odd value for one property. */
-function variantsOf(odds: readonly Value[], requests: readonly Record<string, Value>[] = []): Value[] {
+function variantsOf(
+  odds: readonly Value[],
+  requests: readonly Record<string, Value>[] = []
+): Value[] {
   const [first = {}] = requests
-  const spoilt = Object.keys(first).flatMap((name) => odds.map((odd) => ({ ...first, [name]: odd })))
+  const spoilt = Object.keys(first).flatMap((name) =>
+    odds.map((odd) => ({ ...first, [name]: odd }))
+  )
   return [...requests, ...odds, ...spoilt]
 }
 
@@ -285,7 +306,8 @@ function* attemptsOf(
   yield () => eve.put(key, { value, context })
   yield () => eve.set(key, value)
   const update = (value: Value, how = {}) => eve.put(key, { value, update: true, ...how })
-  for (const how of [{ context }, { ttl: '1h' }, { n: 2, r: 1, w: 1 }]) yield () => update(value, how)
+  for (const how of [{ context }, { ttl: '1h' }, { n: 2, r: 1, w: 1 }])
+    yield () => update(value, how)
   yield () => update({ ...value, replication: { n: 2, lifetime: '1h' } })
   for (const value of variantsOf(odds, puts)) yield () => update(value)
   for (const payload of variantsOf(odds, gets)) yield () => eve.get(key, { payload })
@@ -331,7 +353,10 @@ for (const [name, isOrdered] of RUNS)
 
     for (const odds of [FEW_ODD, ODD])
       it(
-        forReleaseIf(odds === ODD, `cannot be taken over, read or broken with ${odds.length} odd values`),
+        forReleaseIf(
+          odds === ODD,
+          `cannot be taken over, read or broken with ${odds.length} odd values`
+        ),
         async () => {
           const key = `${name} ${odds.length}`
           const [code, maker] = [await codeOf(target), handle(own, key)]
@@ -399,19 +424,24 @@ const CLASSES: Record<string, ClassTarget> = {
       ['say', 'second', ' Ann ', 'a fake']
     ],
     async check(maker) {
-      const ofAnn = (await maker.read()).filter(({ name }: { name: string }) => name.trim() === 'Ann')
+      const ofAnn = (await maker.read()).filter(
+        ({ name }: { name: string }) => name.trim() === 'Ann'
+      )
       assert.deepEqual([ofAnn.length, ofAnn[0].text], [1, 'hello'])
     }
   },
   seats: {
     calls: [['book', 7], ['cancel', 7], ['hold', 7], ['book', 7], ['#release'], ['onPut']],
-    check: async (maker) => assert.deepEqual(await maker.plan(), { held: [], booked: [7], yours: [7] })
+    check: async (maker) =>
+      assert.deepEqual(await maker.plan(), { held: [], booked: [7], yours: [7] })
   }
 }
 
 for (const [name, { calls, check }] of Object.entries(CLASSES))
   it(`the class ${name} cannot be broken by its methods`, async () => {
-    await node.classes.deploy(name, { code: await readObject(join(ROOT, 'examples', name, `${name}.ts`)) })
+    await node.classes.deploy(name, {
+      code: await readObject(join(ROOT, 'examples', name, `${name}.ts`))
+    })
     const [method, ...args] = calls[0]!
     await owner.object(name, 'attacked')[method]!(...args)
     for (const eve of attackers)

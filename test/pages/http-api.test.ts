@@ -14,7 +14,9 @@ import { LIMIT_MS } from '../support/wait.ts'
 import { pageOf } from './blocks.ts'
 import { NO_SHELL } from './checkout.ts'
 
-test('each curl line of the HTTP API is answered as the page says', { skip: NO_SHELL }, async (t) => {
+test('each curl line of the HTTP API is answered as the page says', {
+  skip: NO_SHELL
+}, async (t) => {
   const options = { placement: 'ring', n: 1, r: 1, w: 1, tuning: { requestTimeoutMs: LIMIT_MS } }
   const other = await createNode(options)
   t.after(() => other.stop())
@@ -25,7 +27,9 @@ test('each curl line of the HTTP API is answered as the page says', { skip: NO_S
   const tracker = await startBittorrent(node, { tracker: '127.0.0.1:0' })
   t.after(() => tracker.stop())
   gateway.serveTracker(tracker.admin)
-  await node.put('greeting', { code: "export default { source: 'public', onGet() { return 'hello' } }" })
+  await node.put('greeting', {
+    code: "export default { source: 'public', onGet() { return 'hello' } }"
+  })
 
   // One of the commands writes a file.
   const cwd = temporaryFolder(t)
@@ -35,7 +39,8 @@ test('each curl line of the HTTP API is answered as the page says', { skip: NO_S
   await node.classes.deploy('lot', {
     code: await readObject(new URL('../../examples/auction/lot.ts', import.meta.url))
   })
-  const approve = "export default async function approve(euros: number) { await comet.receive('yes') }"
+  const approve =
+    "export default async function approve(euros: number) { await comet.receive('yes') }"
   await node.classes.deploy('approve', { code: await classCode(approve) })
   await node.classes.deploy('billing', {
     code: await classCode(`import { http } from 'halley-dht/object'
@@ -45,7 +50,9 @@ test('each curl line of the HTTP API is answered as the page says', { skip: NO_S
   await node.releases.add({ classes: ['approve'] })
   await writeFile(join(cwd, 'seats.compiled.js'), await seats(2))
 
-  const pages = ['docs/reference/http-api.md', 'packages/interfaces/gateway/operator-api.md'].map(pageOf)
+  const pages = ['docs/reference/http-api.md', 'packages/interfaces/gateway/operator-api.md'].map(
+    pageOf
+  )
   const text = pages.map((page) => page.text).join('\n')
   const blocks = pages.flatMap((page) => page.blocks)
   const routes = text.match(/^## [A-Z]+ \//gm) ?? []

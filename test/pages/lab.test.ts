@@ -2,7 +2,13 @@
 
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { listExperiments, metricFault, readExperiment, runExperiment, warningsOf } from '@halley/lab'
+import {
+  listExperiments,
+  metricFault,
+  readExperiment,
+  runExperiment,
+  warningsOf
+} from '@halley/lab'
 import { temporaryFolder } from '../support/folder.ts'
 import { nonEmpty } from '../support/non-empty.ts'
 import { pageOf } from './blocks.ts'
@@ -21,7 +27,14 @@ test('the first experiment measures a network that has settled', async (t) => {
   const experiment = readExperiment(text, 'experiment.yaml', metricFault)
   const study = await runExperiment(
     { ...experiment, runs: experiment.runs.slice(0, 1) },
-    { folder: temporaryFolder(t), text, on: 'sim', replace: false, signal: t.signal, progress: () => {} }
+    {
+      folder: temporaryFolder(t),
+      text,
+      on: 'sim',
+      replace: false,
+      signal: t.signal,
+      progress: () => {}
+    }
   )
   assert.deepEqual(warningsOf(study), [])
 })
@@ -29,7 +42,8 @@ test('the first experiment measures a network that has settled', async (t) => {
 test('the table of bundled experiments says which published results are met', async () => {
   const compared = (await listExperiments()).filter(({ published }) => published.length > 0)
   for (const { name, published } of nonEmpty(compared)) {
-    const row = text.split('\n').find((line) => line.startsWith(`| \`${name}\` |`)) ?? assert.fail(name)
+    const row =
+      text.split('\n').find((line) => line.startsWith(`| \`${name}\` |`)) ?? assert.fail(name)
     // The last cell is bold if a result is missed.
     assert.equal(
       row.endsWith('** |'),

@@ -8,7 +8,9 @@ import { pageOf, withLongTimeouts } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 
 test('the programs print what their comments say', { skip: NO_SHELL }, async (t) => {
-  const blocks = pageOf('docs/reference/library.md').blocks.filter(({ language }) => language === 'js')
+  const blocks = pageOf('docs/reference/library.md').blocks.filter(
+    ({ language }) => language === 'js'
+  )
   const checkout = await openCheckout(t, {})
   for (const { text } of nonEmpty(blocks)) {
     const program = text.includes('createNode') ? withLongTimeouts(text) : text

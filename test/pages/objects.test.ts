@@ -22,7 +22,16 @@ function objectIn({ language, text }: Block): string | undefined {
   return handler ? `export default {\n${text}\n}` : undefined
 }
 
-const CALLED = ['onPut', 'onUpdate', 'onGet', 'onTimer', 'onMerge', 'onDelete', 'onUpgrade', 'selectReplicas']
+const CALLED = [
+  'onPut',
+  'onUpdate',
+  'onGet',
+  'onTimer',
+  'onMerge',
+  'onDelete',
+  'onUpgrade',
+  'selectReplicas'
+]
 const COMMON = { caller: { id: 'page' }, time: Date.UTC(2026, 0, 2), seed: 'page' }
 const EVENTS: readonly SandboxEvent[] = [
   { ...COMMON, type: 'put' },

@@ -1,7 +1,13 @@
 // Follows the steps of docs/operate/operating.md that rotate an operator's key.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type CreateNodeOptions, createNode, createOperatorKey, type HalleyNode, signCode } from 'halley-dht'
+import {
+  type CreateNodeOptions,
+  createNode,
+  createOperatorKey,
+  type HalleyNode,
+  signCode
+} from 'halley-dht'
 import { temporaryFolder } from '../support/folder.ts'
 
 const code = `export default {
@@ -12,7 +18,11 @@ const code = `export default {
 test('an object that is deployed with a new signature keeps its state, and outlives the old key', async (t) => {
   const [old, next] = [createOperatorKey(), createOperatorKey()]
   const data = temporaryFolder(t)
-  const tuning = { replicaTimeoutMs: 30_000, coordinatorTimeoutMs: 60_000, requestTimeoutMs: 120_000 }
+  const tuning = {
+    replicaTimeoutMs: 30_000,
+    coordinatorTimeoutMs: 60_000,
+    requestTimeoutMs: 120_000
+  }
   const withNode = async (keys: CreateNodeOptions, use: (node: HalleyNode) => Promise<unknown>) => {
     const node = await createNode({ data, n: 1, r: 1, w: 1, tuning, ...keys })
     await use(node).finally(() => node.stop())

@@ -9,7 +9,9 @@ import { NO_SHELL, openCheckout } from './checkout.ts'
 
 const page = pageOf('docs/start/production.md')
 
-test('five commands start three guarded nodes, which outlive one of them', { skip: NO_SHELL }, async (t) => {
+test('five commands start three guarded nodes, which outlive one of them', {
+  skip: NO_SHELL
+}, async (t) => {
   const checkout = await openCheckout(t, { NO_COLOR: '1' })
   const app = join(checkout.folder, 'app')
   await mkdir(app)
@@ -33,11 +35,19 @@ test('five commands start three guarded nodes, which outlive one of them', { ski
     outputs.push(await succeed(`${variable}; ${command}`))
   assert.match(outputs.join('\n'), /board +ordered/)
 
-  const { nodes: urls, token } = JSON.parse(await readFile(join(app, 'cluster/halley.json'), 'utf8'))
+  const { nodes: urls, token } = JSON.parse(
+    await readFile(join(app, 'cluster/halley.json'), 'utf8')
+  )
   const second = `--node ${urls[1]} --ca cluster/certificates.pem`
-  assert.match((await attempt(`npx halley class list --node ${urls[1]}`)).err, /certificate is unknown/)
+  assert.match(
+    (await attempt(`npx halley class list --node ${urls[1]}`)).err,
+    /certificate is unknown/
+  )
   assert.match((await attempt(`npx halley class list ${second}`)).err, /TOKEN_INVALID/)
-  assert.match((await attempt(`npx halley class list ${second} --token ${token}`)).err, /RIGHT_MISSING/)
+  assert.match(
+    (await attempt(`npx halley class list ${second} --token ${token}`)).err,
+    /RIGHT_MISSING/
+  )
   await nodes[0]?.stop('SIGKILL')
   await succeed(`npx halley call board one list ${second} --token ${token}`)
 })

@@ -5,7 +5,11 @@ import { get } from 'node:http'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { Page } from 'playwright-core'
-import { INSECURE_HOST, NO_BROWSER, startBrowser } from '../../packages/interfaces/client/test/browser.ts'
+import {
+  INSECURE_HOST,
+  NO_BROWSER,
+  startBrowser
+} from '../../packages/interfaces/client/test/browser.ts'
 import { freePorts } from '../support/program.ts'
 import { commandsOf, pageOf } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
@@ -118,14 +122,21 @@ test('a React application, from the first line to production and back', {
   })
 
   await t.test('five commands deploy it with its page, and one takes a deploy back', async () => {
-    const commands = (await readFile(fileOf('README.md'), 'utf8')).match(/(?<=^ {4})npx .*\bcluster\b.*/gm)!
+    const commands = (await readFile(fileOf('README.md'), 'utf8')).match(
+      /(?<=^ {4})npx .*\bcluster\b.*/gm
+    )!
     assert.equal(commands.length, 5)
     await run(`${commands[0]} --port ${port} --peer-port ${port + 3} --page-port ${port + 6}`)
-    const nodes = commands.slice(1, 4).map((command) => checkout.start(`cd shop && exec ${command}`))
+    const nodes = commands
+      .slice(1, 4)
+      .map((command) => checkout.start(`cd shop && exec ${command}`))
     for (const node of nodes) await node.says('is up')
     const [deploy, config] = [commands[4]!, '--config cluster/client.json']
     assert.match(await run(deploy), /the nodes serve the new page/)
-    const [first, last] = [`https://localhost:${port + 6}/`, `https://127.0.0.1:${port + 8}/any/route`]
+    const [first, last] = [
+      `https://localhost:${port + 6}/`,
+      `https://127.0.0.1:${port + 8}/any/route`
+    ]
     const [one, other] = [await open(first), await open(last)]
     await post(one, 'live')
     await other.getByText('LIVE', { exact: true }).waitFor()
@@ -146,7 +157,10 @@ test('a React application, from the first line to production and back', {
     await other.getByText('livelive').waitFor()
     await (await open(last)).getByRole('heading', { name: 'Second' }).waitFor()
 
-    assert.match(await run(`npx halley rollback ${config}`), /board has its earlier code.*\n.*earlier page/)
+    assert.match(
+      await run(`npx halley rollback ${config}`),
+      /board has its earlier code.*\n.*earlier page/
+    )
     await other.getByText('LIVE', { exact: true }).waitFor()
     await (await open(first)).getByRole('heading', { name: 'Board' }).waitFor()
     assert.match(

@@ -21,11 +21,17 @@ for (const session of nonEmpty(readme.blocks.filter(({ language }) => language =
   test(forReleaseIf(session.text.includes(SLOW), name), { skip: NO_SHELL }, async (t) => {
     const env: Record<string, string> = { HALLEY_HTTP: '127.0.0.1:0', NO_COLOR: '1' }
     const checkout = await openCheckout(t, env)
-    for (const { language, text } of readme.blocks.filter(({ section }) => section === session.section)) {
+    for (const { language, text } of readme.blocks.filter(
+      ({ section }) => section === session.section
+    )) {
       const [, file] = /^(?:\/\/|#) (\S+)\n/.exec(text) ?? []
       if (file !== undefined)
-        saveOver(join(checkout.folder, file), text.includes('createNode') ? withLongTimeouts(text) : text)
-      if (language === '') env.HALLEY_NODE = (await checkout.runOn(`exec ${text}`, /HTTP +(http:\S+)\n/))[1]!
+        saveOver(
+          join(checkout.folder, file),
+          text.includes('createNode') ? withLongTimeouts(text) : text
+        )
+      if (language === '')
+        env.HALLEY_NODE = (await checkout.runOn(`exec ${text}`, /HTTP +(http:\S+)\n/))[1]!
     }
     for (const step of nonEmpty(session.text.split(/^\$ /m).slice(1))) {
       const [command, ...shown] = step.trimEnd().split('\n')
@@ -45,7 +51,10 @@ function saveOver(path: string, text: string): void {
 
 test('the README shows the file of the example', () => {
   const shown = readme.blocks.find(({ language }) => language === 'js')
-  assert.equal(shown?.text, readFileSync(join(ROOT, 'examples/self-destruct/self-destruct.aso.js'), 'utf8'))
+  assert.equal(
+    shown?.text,
+    readFileSync(join(ROOT, 'examples/self-destruct/self-destruct.aso.js'), 'utf8')
+  )
 })
 
 /** Runs the first command, which starts a node, and then the others. @returns the output of the last */
@@ -64,7 +73,9 @@ async function follow(t: TestContext, commands: readonly string[]): Promise<stri
   return said
 }
 
-test('the commands of the leaderboard work word for word [release]', { skip: NO_SHELL }, async (t) => {
+test('the commands of the leaderboard work word for word [release]', {
+  skip: NO_SHELL
+}, async (t) => {
   assert.match(
     await follow(
       t,

@@ -27,8 +27,15 @@ test('the commands of the page on runs start, signal, follow and replay one', {
     .replaceAll('npx halley', `'${process.execPath}' '${LAUNCHER}'`)
     .replaceAll('http://127.0.0.1:7070', gateway.url)
   const env = { ...process.env, HALLEY_NODE: gateway.url }
-  const { stdout } = await promisify(execFile)('sh', ['-ec', script], { cwd, env, timeout: 300_000 })
+  const { stdout } = await promisify(execFile)('sh', ['-ec', script], {
+    cwd,
+    env,
+    timeout: 300_000
+  })
   assert.match(stdout, /^"approved by ann"$/m)
   assert.match(stdout, /"result":"approved by ann"/)
-  assert.match(stdout, /approve\.ts repeats the 1 step of approve\/invoice-7, and returns "approved by ann"/)
+  assert.match(
+    stdout,
+    /approve\.ts repeats the 1 step of approve\/invoice-7, and returns "approved by ann"/
+  )
 })

@@ -14,7 +14,9 @@ function withHandlers(object: string, handlers: string): string {
   return object.replace(replaced, '').replace(/^\}$/m, `${handlers}}`)
 }
 
-test('the poll is created, takes a vote, is fixed, and passes its test', { skip: NO_SHELL }, async (t) => {
+test('the poll is created, takes a vote, is fixed, and passes its test', {
+  skip: NO_SHELL
+}, async (t) => {
   const address = `127.0.0.1:${await freePorts(1)}`
   const checkout = await openCheckout(t, {
     HALLEY_HTTP: address,

@@ -42,11 +42,16 @@ test('a project that is only a page', async (t) => {
   }
   const get = async (path: string, sent = {}) => {
     const answer = await fetch(gateway.pageUrl + path, { headers: sent, redirect: 'manual' })
-    return { status: answer.status, headers: Object.fromEntries(answer.headers), text: await answer.text() }
+    return {
+      status: answer.status,
+      headers: Object.fromEntries(answer.headers),
+      text: await answer.text()
+    }
   }
   /** Each file has its path as its text. */
   const named = (paths: string[]) => Object.fromEntries(paths.map((path) => [path, path]))
-  const textsOf = (paths: string[]) => Promise.all(paths.map(async (path) => (await get(`/${path}`)).text))
+  const textsOf = (paths: string[]) =>
+    Promise.all(paths.map(async (path) => (await get(`/${path}`)).text))
 
   await t.test('keeps the files of open tabs through a rollback and many deploys', async () => {
     const first = [
@@ -63,44 +68,55 @@ test('a project that is only a page', async (t) => {
     assert.deepEqual(await textsOf(all), all)
   })
 
-  await t.test('ends documents with their release, and a file when an empty one replaces it', async () => {
-    const ended = ['old.html', 'robots.txt', 'sitemap-0.xml', '.well-known/assetlinks.json']
-    await deploy(named([...ended, 'lots', 'leak.json']))
-    await deploy({ 'leak.json': '' })
-    await deploy({})
-    for (const path of ended) assert.equal((await get(`/${path}`)).status, 404, path)
-    assert.deepEqual(await textsOf(['old', 'lots', 'leak.json']), ['index', 'index', ''])
-  })
+  await t.test(
+    'ends documents with their release, and a file when an empty one replaces it',
+    async () => {
+      const ended = ['old.html', 'robots.txt', 'sitemap-0.xml', '.well-known/assetlinks.json']
+      await deploy(named([...ended, 'lots', 'leak.json']))
+      await deploy({ 'leak.json': '' })
+      await deploy({})
+      for (const path of ended) assert.equal((await get(`/${path}`)).status, 404, path)
+      assert.deepEqual(await textsOf(['old', 'lots', 'leak.json']), ['index', 'index', ''])
+    }
+  )
 
-  await t.test('is cached for a year only where its bundler has put a hash into a name', async () => {
-    write(folder, {
-      'index.html': '<script type="module" src="/main.js"></script>',
-      'main.js': "import './main.css'",
-      'main.css': 'body { color: red }',
-      'public/assets/shot-iPhone15.png': 'a picture'
-    })
-    const cachedWith = async (output: object) => {
-      const options = { root: folder, base: '/game/', build: { rolldownOptions: { output } } }
-      await build({ ...options, configFile: false, logLevel: 'silent', plugins: [halleyPlugin()] })
-      await halley('deploy', folder)
-      const paths = ['', ...readdirSync(join(dist, 'assets')).map((name) => `assets/${name}`)]
-      const answers = await Promise.all(paths.map((path) => get(`/game/${path}`)))
-      assert.deepEqual(
-        answers.map(({ status }) => status),
-        [200, 200, 200, 200]
-      )
-      return paths.filter((_, at) => answers[at]?.headers['cache-control'] === FOR_A_YEAR)
+  await t.test(
+    'is cached for a year only where its bundler has put a hash into a name',
+    async () => {
+      write(folder, {
+        'index.html': '<script type="module" src="/main.js"></script>',
+        'main.js': "import './main.css'",
+        'main.css': 'body { color: red }',
+        'public/assets/shot-iPhone15.png': 'a picture'
+      })
+      const cachedWith = async (output: object) => {
+        const options = { root: folder, base: '/game/', build: { rolldownOptions: { output } } }
+        await build({
+          ...options,
+          configFile: false,
+          logLevel: 'silent',
+          plugins: [halleyPlugin()]
+        })
+        await halley('deploy', folder)
+        const paths = ['', ...readdirSync(join(dist, 'assets')).map((name) => `assets/${name}`)]
+        const answers = await Promise.all(paths.map((path) => get(`/game/${path}`)))
+        assert.deepEqual(
+          answers.map(({ status }) => status),
+          [200, 200, 200, 200]
+        )
+        return paths.filter((_, at) => answers[at]?.headers['cache-control'] === FOR_A_YEAR)
+      }
+      assert.deepEqual((await cachedWith({})).map((path) => path.replace(/-.*\./, '.')).sort(), [
+        'assets/index.css',
+        'assets/index.js'
+      ])
+      const byHand = {
+        entryFileNames: 'assets/app-Level01A.js',
+        assetFileNames: 'assets/[name]-PlayerV2[extname]'
+      }
+      assert.deepEqual(await cachedWith(byHand), [])
     }
-    assert.deepEqual((await cachedWith({})).map((path) => path.replace(/-.*\./, '.')).sort(), [
-      'assets/index.css',
-      'assets/index.js'
-    ])
-    const byHand = {
-      entryFileNames: 'assets/app-Level01A.js',
-      assetFileNames: 'assets/[name]-PlayerV2[extname]'
-    }
-    assert.deepEqual(await cachedWith(byHand), [])
-  })
+  )
 
   await t.test('is served at its base, and behind a proxy that removes it', async () => {
     const index =
@@ -110,15 +126,29 @@ test('a project that is only a page', async (t) => {
       '200.html': 'routes',
       ...named(['assets/a.js', 'about/index.html'])
     })
-    assert.match(said, /served at \/shop\/.*index\.html links to \/shop\/gone\.js, which the page lacks/s)
+    assert.match(
+      said,
+      /served at \/shop\/.*index\.html links to \/shop\/gone\.js, which the page lacks/s
+    )
     for (const base of ['shop/', '']) {
-      const paths = ['', 'assets/a.js', 'about/', 'lots/7', 'halley.json'].map((path) => base + path)
+      const paths = ['', 'assets/a.js', 'about/', 'lots/7', 'halley.json'].map(
+        (path) => base + path
+      )
       const options = JSON.stringify({ nodes: [gateway.url] })
-      assert.deepEqual(await textsOf(paths), [index, 'assets/a.js', 'about/index.html', 'routes', options])
+      assert.deepEqual(await textsOf(paths), [
+        index,
+        'assets/a.js',
+        'about/index.html',
+        'routes',
+        options
+      ])
     }
     assert.equal((await get('/shop')).headers.location, './shop/')
     await deploy(named(['b.js']), { base: '/other/place' })
-    assert.deepEqual(await textsOf(['other/place/b.js', 'shop/assets/a.js']), ['b.js', 'assets/a.js'])
+    assert.deepEqual(await textsOf(['other/place/b.js', 'shop/assets/a.js']), [
+      'b.js',
+      'assets/a.js'
+    ])
     await assert.rejects(deploy({}, { base: '../up' }), /has to have a path in "halley.base"/)
   })
 
@@ -135,7 +165,13 @@ test('a project that is only a page', async (t) => {
     ] as const) {
       const { headers, ...answer } = await get(path)
       assert.deepEqual(
-        [path, answer.status, headers['cache-control'], headers['x-frame-options'], headers['basic-auth']],
+        [
+          path,
+          answer.status,
+          headers['cache-control'],
+          headers['x-frame-options'],
+          headers['basic-auth']
+        ],
         [path, status, cached, 'DENY', undefined]
       )
     }

@@ -5,7 +5,10 @@ import { once } from 'node:events'
 import { type TestContext, test } from 'node:test'
 import { promisify } from 'node:util'
 import { startMainline } from '@halley/bittorrent'
-import { MemoryItems, MemorySwarms } from '../../packages/applications/bittorrent/test/mainline/memory.ts'
+import {
+  MemoryItems,
+  MemorySwarms
+} from '../../packages/applications/bittorrent/test/mainline/memory.ts'
 import { until } from '../support/wait.ts'
 import { pageOf, ROOT } from './blocks.ts'
 
@@ -25,7 +28,8 @@ function chat(t: TestContext, bootstrap: readonly string[]) {
   const child = spawn(process.execPath, [...args, 'a name'], { cwd: ROOT })
   t.after(() => child.kill())
   const peer = { child, printed: '' }
-  for (const output of [child.stdout, child.stderr]) output.on('data', (bytes) => (peer.printed += bytes))
+  for (const output of [child.stdout, child.stderr])
+    output.on('data', (bytes) => (peer.printed += bytes))
   return peer
 }
 

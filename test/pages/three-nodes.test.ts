@@ -18,7 +18,10 @@ test('the section about three nodes works word for word', { skip: NO_SHELL }, as
     text
       .replace(/127\.0\.0\.1:(\d+)/g, (_, port: string) => `127.0.0.1:${ports.get(port)}`)
       .replaceAll('/ip4/127.0.0.1/tcp/…/p2p/…', address)
-  const checkout = await openCheckout(t, { HALLEY_NODE: here('http://127.0.0.1:7070'), NO_COLOR: '1' })
+  const checkout = await openCheckout(t, {
+    HALLEY_NODE: here('http://127.0.0.1:7070'),
+    NO_COLOR: '1'
+  })
   const outputs = new Map<string, string>()
   for (const command of commandsOf(section)) {
     if (command.startsWith('npx halley start')) {
@@ -48,6 +51,8 @@ test('the section about three nodes works word for word', { skip: NO_SHELL }, as
   const shown = "console.log((await node.get('shade')).value)"
   const text = here(snippet!.text).replace('await node.stop()', `${shown}\n$&`)
   await writeFile(join(checkout.folder, 'own/first.ts'), text)
-  const ran = await checkout.run('export PATH=$PWD/node_modules/.bin:$PATH; cd own && node first.ts')
+  const ran = await checkout.run(
+    'export PATH=$PWD/node_modules/.bin:$PATH; cd own && node first.ts'
+  )
   assert.deepEqual([ran.code, ran.out.trim()], [0, 'dark blue'], ran.err)
 })

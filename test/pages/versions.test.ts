@@ -8,7 +8,9 @@ import { pageOf } from './blocks.ts'
 
 test('the table of versions ends with this release, which has a number of its own', () => {
   const { text } = pageOf('docs/operate/upgrading.md')
-  const rows = [...text.matchAll(/^\| (\d[\d.]+)[^|]*\| (\d+) \| (\d+) \|/gm)].map((row) => row.slice(1))
+  const rows = [...text.matchAll(/^\| (\d[\d.]+)[^|]*\| (\d+) \| (\d+) \|/gm)].map((row) =>
+    row.slice(1)
+  )
   const { version, forms } = ownPeerVersion(manifest.version)
   assert.deepEqual(rows.pop(), [version, String(forms), String(LATEST_FORMAT)])
   assert.ok(rows.length > 0 && rows.every(([earlier]) => earlier !== version))

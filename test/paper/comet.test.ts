@@ -27,13 +27,20 @@ function active(
         decoded(invocation.local)
       )
       const state = invocation.event === 'update' ? invocation.incoming : invocation.state
-      return { handlers: handlersOf(invocation.source), ...(state === undefined ? {} : { state }), ...done }
+      return {
+        handlers: handlersOf(invocation.source),
+        ...(state === undefined ? {} : { state }),
+        ...done
+      }
     }
   })
 }
 
 const REFUSED = { decision: 'refuse' } as const
-const FAILED: Partial<Outcome> = { ok: false, failure: { code: 'INSTRUCTIONS_EXCEEDED', message: '' } }
+const FAILED: Partial<Outcome> = {
+  ok: false,
+  failure: { code: 'INSTRUCTIONS_EXCEEDED', message: '' }
+}
 
 /** Record and local state, byte for byte, at each node. */
 function disks(cluster: Cluster): string[] {
@@ -44,7 +51,8 @@ describe('Comet, Active Storage Objects: an object is data and code, and keeps b
   it('the code travels with the data to every replica', () => {
     const cluster = active({})
     cluster.put('A', 'k', 'x', { code: sourceOf('get') })
-    for (const name of 'ABC') assert.equal(cluster.held(name, 'k').siblings[0]?.code?.source, sourceOf('get'))
+    for (const name of 'ABC')
+      assert.equal(cluster.held(name, 'k').siblings[0]?.code?.source, sourceOf('get'))
   })
 
   it('a passive object, one without code, is served without any handler', () => {
@@ -132,7 +140,9 @@ describe('Comet, ASO Extension API, onUpdate: as we read it, the stored object d
   })
 
   it('keeping itself leaves data and code as they were, and is no failure', () => {
-    const cluster = active({ update: ({ state = encodeValue(null) }) => ({ decision: 'keep', state }) })
+    const cluster = active({
+      update: ({ state = encodeValue(null) }) => ({ decision: 'keep', state })
+    })
     create(cluster, 'old')
     const before = disks(cluster)
     assert.equal(told(update(cluster, 'new')), 'ok')
@@ -175,7 +185,9 @@ describe('Comet, ASO Extension API, onGet: the object decides what a reader is t
     const cluster = active({
       get: ({ payload }, state) => ({
         decision: 'keep',
-        reply: encodeValue((state as Record<string, Value>)[decodeValue(payload as Uint8Array) as string])
+        reply: encodeValue(
+          (state as Record<string, Value>)[decodeValue(payload as Uint8Array) as string]
+        )
       })
     })
     cluster.put('A', 'k', { near: '10.0.0.1', far: '10.9.9.9' }, { code: sourceOf('get') })
@@ -208,7 +220,8 @@ describe('Comet, ASO Example: each replica counts the gets that it served', () =
     cluster.put('A', 'k', 'Hello world!', { code: sourceOf('get') })
     const before = disks(cluster)
     cluster.traffic.length = 0
-    for (const count of [1, 2, 3]) assert.deepEqual(values(cluster.get('A', 'k')), [['Hello world!', count]])
+    for (const count of [1, 2, 3])
+      assert.deepEqual(values(cluster.get('A', 'k')), [['Hello world!', count]])
     assert.deepEqual(disks(cluster).slice(1), before.slice(1))
     assert.ok(!cluster.traffic.some((line) => line.endsWith('write')))
   })
@@ -246,7 +259,8 @@ describe('Comet, Local Restriction: a handler that breaks its limits is ended; t
     it(`a failed on${event} leaves record and local state byte for byte as they were, at every node`, () => {
       let fails = false
       const cluster = active({
-        get: () => (fails ? FAILED : { decision: 'keep', local: encodeValue(1), localChanged: true }),
+        get: () =>
+          fails ? FAILED : { decision: 'keep', local: encodeValue(1), localChanged: true },
         update: () => FAILED,
         delete: () => FAILED
       })
@@ -268,7 +282,10 @@ describe('Comet, Local Restriction: a handler that breaks its limits is ended; t
 
   it('a new object that fails to load is not stored', () => {
     const cluster = active({ put: () => FAILED })
-    assert.equal(told(cluster.put('A', 'k', 'x', { code: sourceOf('put') })), 'INSTRUCTIONS_EXCEEDED')
+    assert.equal(
+      told(cluster.put('A', 'k', 'x', { code: sourceOf('put') })),
+      'INSTRUCTIONS_EXCEEDED'
+    )
     assert.deepEqual(disks(cluster), ['/', '/', '/', '/'])
   })
 })
@@ -339,7 +356,9 @@ describe('Comet, Solution: an object sets its own lifetime and its own number of
     cluster.put('A', 'long', 'x', { expiresAt: cluster.now + 100_000 })
     cluster.put('A', 'forever', 'x')
     cluster.rest(50_000)
-    const left = ['short', 'long', 'forever'].filter((key) => values(cluster.get('B', key)).length > 0)
+    const left = ['short', 'long', 'forever'].filter(
+      (key) => values(cluster.get('B', key)).length > 0
+    )
     assert.deepEqual(left, ['long', 'forever'])
   })
 

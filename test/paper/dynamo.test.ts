@@ -119,7 +119,9 @@ describe('Dynamo 4.4: versions are tracked by vectors; what follows replaces, wh
   })
 
   it('a vector that grew too long is refused, where Dynamo drops its oldest entry and can no longer tell descent', () => {
-    const actors = Array.from({ length: VECTOR_ENTRIES + 1 }, (_, at) => at.toString(16).padStart(16, '0'))
+    const actors = Array.from({ length: VECTOR_ENTRIES + 1 }, (_, at) =>
+      at.toString(16).padStart(16, '0')
+    )
     const vector = Object.fromEntries(actors.map((name) => [name, 1]))
     assert.ok(recordOverflow({ context: vector, siblings: [] }) !== undefined)
   })
@@ -224,7 +226,10 @@ describe('Dynamo 4.6: a sloppy quorum keeps the object writable; hints bring the
     assert.equal(holders(cluster), 'EF')
     for (const name of 'ABC') cluster.restart(name)
     cluster.rest(60_000)
-    assert.ok(holders(cluster).startsWith('AB'), 'the homes that E and F stood in for have their copies')
+    assert.ok(
+      holders(cluster).startsWith('AB'),
+      'the homes that E and F stood in for have their copies'
+    )
   })
 
   it('the fallback’s death costs no copy: the hint is on its disk', () => {

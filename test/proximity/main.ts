@@ -45,7 +45,9 @@ const asked = process.argv.slice(2)
 for (const way of asked) assert.ok(way in WAYS, `the ways are ${Object.keys(WAYS).join(', ')}`)
 
 const internet = new Internet()
-const machines = await Promise.all(REGIONS.map((region) => internet.server(`region ${region}`, 10 + region)))
+const machines = await Promise.all(
+  REGIONS.map((region) => internet.server(`region ${region}`, 10 + region))
+)
 internet.delay(100)
 /** The hosts that each client has dialled, in order. */
 const dials = new Map<number, Set<number>>()
@@ -55,7 +57,11 @@ const regions = machines.map((machine, region) => {
   const addresses = range(region + 1).map((at) => `/ip4/${ip4(10 + region - at)}/tcp/4001`)
   const gateway = internet.start(machine, [join(import.meta.dirname, 'gateway.ts'), ...addresses])
   gateway.on('exit', (code) => assert.equal(code, null, 'a gateway has failed'))
-  const clients = internet.start(machine, [join(import.meta.dirname, 'clients.py')], '/usr/bin/python3')
+  const clients = internet.start(
+    machine,
+    [join(import.meta.dirname, 'clients.py')],
+    '/usr/bin/python3'
+  )
   createInterface(clients.stdout!).on('line', (line) => {
     const [from, to] = line.split(' ').map(hostOf) as [number, number]
     if (from !== to) dials.getOrInsertComputed(from, () => new Set<number>()).add(to)
@@ -68,7 +74,9 @@ for (const [way, clientOf] of Object.entries(WAYS)) {
   if (asked.length > 0 && !asked.includes(way)) continue
   if (way === 'mainline') await joinMainline()
   const ratio = await measure(clientOf)
-  console.log(`${way}: the first ${DIALS} peers are ${ratio.toFixed(2)} times as far as random ones`)
+  console.log(
+    `${way}: the first ${DIALS} peers are ${ratio.toFixed(2)} times as far as random ones`
+  )
   if (ratio > 0.5) process.exitCode = 1
   for (const { clients } of regions) clients.stdin!.write('\n')
 }
@@ -104,7 +112,8 @@ async function measure(clientOf: (magnet: string, host: number) => object): Prom
     // Founders may find nobody to dial, so they are given a fixed time to announce themselves.
     await setTimeout(host === 2 || host === CLIENTS.founders - 1 ? ANNOUNCE_MS : CLIENTS.gapMs)
     // A slow machine is given time, or its queues would look like distance.
-    if (host - 6 >= CLIENTS.founders) await until(() => dials.has(host - 6), `client ${host - 6} to dial`)
+    if (host - 6 >= CLIENTS.founders)
+      await until(() => dials.has(host - 6), `client ${host - 6} to dial`)
   }
   const measured = range(CLIENTS.all).slice(CLIENTS.founders)
   await until(() => measured.every((host) => dials.has(host)), 'all clients to dial')
@@ -132,6 +141,9 @@ async function joinMainline(): Promise<void> {
   await setTimeout(ANNOUNCE_MS)
   startClient(spare + 3, { magnet: inside, dht: `${entry}:6881` })
   await until(() => dials.get(spare + 1)?.has(spare), 'a client of a gateway to find an outsider')
-  await until(() => dials.get(spare + 3)?.has(spare + 2), 'an outsider to find a client of a gateway')
+  await until(
+    () => dials.get(spare + 3)?.has(spare + 2),
+    'an outsider to find a client of a gateway'
+  )
   console.log('mainline: clients of gateways and of other nodes find each other')
 }

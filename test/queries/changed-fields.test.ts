@@ -6,7 +6,10 @@ import { INDEX_LIMITS, type IndexQuery } from '@halley/class-model'
 import { isInShare } from '@halley/model'
 import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'
 import { Catalog } from '../../packages/ordered/classes/src/classes/catalog.ts'
-import { ComputedIndex, LISTING } from '../../packages/ordered/classes/src/classes/computed-index.ts'
+import {
+  ComputedIndex,
+  LISTING
+} from '../../packages/ordered/classes/src/classes/computed-index.ts'
 import { IndexCopies } from '../../packages/ordered/classes/src/classes/index-copies.ts'
 import { Indexes } from '../../packages/ordered/classes/src/classes/indexes.ts'
 import { LARGE_CLASS } from '../../packages/ordered/classes/src/classes/shapes.ts'
@@ -48,7 +51,8 @@ async function start(t: TestContext) {
   const [node, other] = network.nodes as [TestNode, TestNode]
   const deploy = (code: string, percent = 100) => node.classes.deploy('note', { code, percent })
   const list = async (at = node) => (await at.classes.callQuery('note', 'list')).value
-  const swept = () => network.until(async () => (await node.classes.status('note')).state === 'current')
+  const swept = () =>
+    network.until(async () => (await node.classes.status('note')).state === 'current')
   await deploy(FIRST)
   await Promise.all(
     Array.from({ length: NOTES }, (_, at) => node.classes.call('note', `n${at}`, 'save', [at + 1]))
@@ -59,7 +63,12 @@ async function start(t: TestContext) {
 const idsOf = async (node: TestNode, limit: number, query: IndexQuery = {}) => {
   const ids: string[] = []
   for (let after: string | undefined; ;) {
-    const { items, next } = await node.classes.query('note', 'all', { ...query, limit, reverse: true, after })
+    const { items, next } = await node.classes.query('note', 'all', {
+      ...query,
+      limit,
+      reverse: true,
+      after
+    })
     ids.push(...items.map(({ id }) => id))
     if (next === undefined) return ids.reverse()
     after = next
@@ -103,11 +112,20 @@ const FAILS_ONCE = await note(
 
 test('an instance whose upgrade fails is left out, and named', async (t) => {
   const { node, deploy, swept } = await start(t)
-  assert.match((await deploy(FAILS_ONCE)).warnings?.join() ?? '', /fails for 1 of 20 .* such as n1\./)
+  assert.match(
+    (await deploy(FAILS_ONCE)).warnings?.join() ?? '',
+    /fails for 1 of 20 .* such as n1\./
+  )
   await swept()
   assert.deepEqual(await idsOf(node, 100), ALL.toSpliced(1, 1))
-  assert.deepEqual(await node.classes.countEntries('note', 'all'), { count: NOTES - 1, unindexed: 1 })
-  assert.match(JSON.stringify((await node.classes.indexes('note'))[0]?.failures), /"n1".*its upgrade fails/)
+  assert.deepEqual(await node.classes.countEntries('note', 'all'), {
+    count: NOTES - 1,
+    unindexed: 1
+  })
+  assert.match(
+    JSON.stringify((await node.classes.indexes('note'))[0]?.failures),
+    /"n1".*its upgrade fails/
+  )
 })
 
 test('a large class answers without its failed upgrades, and is listed only once for that', async (t) => {
@@ -118,7 +136,10 @@ test('a large class answers without its failed upgrades, and is listed only once
   await node.classes.count('note', 'all')
   const listed = t.mock.method(ComputedIndex.prototype, 'read').mock
   assert.deepEqual(await idsOf(node, 1), ALL.toSpliced(1, 1))
-  assert.deepEqual(await node.classes.countEntries('note', 'all'), { count: NOTES - 1, unindexed: 1 })
+  assert.deepEqual(await node.classes.countEntries('note', 'all'), {
+    count: NOTES - 1,
+    unindexed: 1
+  })
   assert.equal(listed.callCount(), 0)
 })
 
@@ -173,7 +194,11 @@ test('a large class shows nothing that its upgrade hides, although the trial has
   const { network, node, other, list, mark } = await startLarge(t)
   await using watch = node.classes.watchQuery('note', 'list')
   assert.deepEqual((await watch.next()).value, { value: publicNotes({ isPrivate: false }) })
-  const [hidden, failing, refusing] = PUBLIC.filter((id) => OUTSIDE.includes(id)) as [string, string, string]
+  const [hidden, failing, refusing] = PUBLIC.filter((id) => OUTSIDE.includes(id)) as [
+    string,
+    string,
+    string
+  ]
   await Promise.all([mark('hide', hidden), mark('fail', failing), mark('refuse', refusing)])
   const shown = PUBLIC.filter((id) => ![hidden, failing, refusing].includes(id))
   const value = shown.map((id) => ({ rank: ALL.indexOf(id) + 1, isPrivate: false }))
@@ -186,7 +211,10 @@ test('a large class shows nothing that its upgrade hides, although the trial has
     assert.deepEqual(await idsOf(other, limit), left)
     assert.deepEqual(await idsOf(other, limit, ONLY_PUBLIC), shown)
   }
-  assert.deepEqual(await node.classes.countEntries('note', 'all'), { count: NOTES - 2, unindexed: 2 })
+  assert.deepEqual(await node.classes.countEntries('note', 'all'), {
+    count: NOTES - 2,
+    unindexed: 2
+  })
   assert.equal(await node.classes.count('note', 'all', ONLY_PUBLIC), shown.length)
   const where = { rank: ALL.indexOf(refusing) + 1 }
   assert.deepEqual(await node.classes.query('note', 'all', { where }), { items: [], unindexed: 1 })
@@ -196,7 +224,11 @@ test('a large class shows nothing that its upgrade hides, although the trial has
     items.map(({ id }) => id),
     shown.slice(0, 3)
   )
-  const live = await node.classes.query('note', 'all', { ...ONLY_PUBLIC, limit: 3, after: `.${next}` })
+  const live = await node.classes.query('note', 'all', {
+    ...ONLY_PUBLIC,
+    limit: 3,
+    after: `.${next}`
+  })
   assert.deepEqual([live.items, live.next], [items, next])
 })
 
@@ -205,7 +237,10 @@ test('a count above a page has nothing that the upgrade hides', async (t) => {
   t.mock.property(INDEX_LIMITS as { page: number }, 'page', 3)
   const count = (range = {}) => node.classes.countEntries('note', 'all', range)
   assert.deepEqual(await count(), { count: NOTES })
-  const [failing, hidden] = PUBLIC.filter((id) => OUTSIDE.includes(id)).slice(-2) as [string, string]
+  const [failing, hidden] = PUBLIC.filter((id) => OUTSIDE.includes(id)).slice(-2) as [
+    string,
+    string
+  ]
   await Promise.all([mark('hide', hidden), mark('fail', failing)])
   const where = { rank: { in: ALL.map((_, at) => at + 1) } }
   for (const range of [{}, { where }])
@@ -298,7 +333,9 @@ test('a checked page keeps its order if an upgrade or a call moves an entry', as
   await mark('move', moved)
   const order = ALL.toSpliced(at, 1).toSpliced(at - 2, 0, moved)
   assert.deepEqual(await idsOf(node, 100), order)
-  assert.deepEqual(await node.classes.query('note', 'all', { where: { rank: at + 1 } }), { items: [] })
+  assert.deepEqual(await node.classes.query('note', 'all', { where: { rank: at + 1 } }), {
+    items: []
+  })
 
   const { entriesOf } = IndexCopies.prototype
   const { mock } = t.mock.method(IndexCopies.prototype, 'entriesOf')
@@ -346,7 +383,9 @@ test('checks cost a page, and nothing without an onUpgrade or an outdated instan
 
 test('a large class answers without more failed upgrades than the catalog names', async (t) => {
   const { node, deploy, swept } = await start(t)
-  await Promise.all(Array.from({ length: 25 }, (_, at) => node.classes.call('note', `m${at}`, 'save', [2])))
+  await Promise.all(
+    Array.from({ length: 25 }, (_, at) => node.classes.call('note', `m${at}`, 'save', [2]))
+  )
   t.mock.property(LARGE_CLASS, 'instances', 5)
   await deploy(FAILS_ONCE)
   await swept()
@@ -442,7 +481,9 @@ test('a function answers while its index is built, also if no earlier function c
   await deploy(RENAMED)
   assert.deepEqual(await list(), publicNotes({ isHidden: false }))
   const total = "static async total() { return count(Note, 'added' as 'all') }"
-  await deploy(await note('isHidden', total, "key: ['rank'] }, added: { key: ['rank'], where: 'isHidden'"))
+  await deploy(
+    await note('isHidden', total, "key: ['rank'] }, added: { key: ['rank'], where: 'isHidden'")
+  )
   assert.equal((await node.classes.callQuery('note', 'total')).value, NOTES / 2)
   await assert.rejects(node.classes.count('note', 'added'), { code: 'INDEX_BUILDING' })
 })

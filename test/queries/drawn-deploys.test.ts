@@ -34,7 +34,9 @@ const EDITIONS: readonly Edition[] = [
 function sourceOf({ hidden, price, unit, shelf }: Edition): string {
   const index = { key: [price], with: [hidden] }
   if (shelf !== undefined) index[shelf].unshift('shelf' as never)
-  const gone = ['isPrivate', 'isHidden', 'price', 'cost'].filter((name) => name !== hidden && name !== price)
+  const gone = ['isPrivate', 'isHidden', 'price', 'cost'].filter(
+    (name) => name !== hidden && name !== price
+  )
   return `import { indexes, query } from 'halley-dht/object'
   export default class Lot {
     static indexes = indexes({ all: ${JSON.stringify(index)} })
@@ -62,7 +64,10 @@ const CODES = await Promise.all(EDITIONS.map((edition) => classCode(sourceOf(edi
 const [FIRST_LOTS, STEPS] = [24, 14]
 
 /** The lot with the number n costs n euros, and is private if n is odd. Returns the wrong results, and what has happened. */
-async function simulate(seed: number, mayMiss = false): Promise<{ faults: string[]; seen: Set<string> }> {
+async function simulate(
+  seed: number,
+  mayMiss = false
+): Promise<{ faults: string[]; seen: Set<string> }> {
   await using network = await createTestNetwork({ nodes: 3, story: false, seed: `deploys ${seed}` })
   const prng: Prng = createPrng(`deploys ${seed}`)
   const [operator, ...others] = network.nodes as [TestNode, ...TestNode[]]
@@ -77,7 +82,9 @@ async function simulate(seed: number, mayMiss = false): Promise<{ faults: string
   }
   const save = async (node: TestNode): Promise<void> => {
     const euros = ++lots
-    await node.classes.call('lot', `l${euros}`, 'save', [euros]).then(() => saved.push(euros), noted)
+    await node.classes
+      .call('lot', `l${euros}`, 'save', [euros])
+      .then(() => saved.push(euros), noted)
   }
   const check = (list: number[], savedBefore: readonly number[]): void => {
     const isRight =
@@ -102,7 +109,8 @@ async function simulate(seed: number, mayMiss = false): Promise<{ faults: string
       if (error === undefined) check(value as number[], saved.slice(0, FIRST_LOTS))
   })()
 
-  const deploy = (percent: number) => operator.classes.deploy('lot', { code: prng.pick(CODES), percent })
+  const deploy = (percent: number) =>
+    operator.classes.deploy('lot', { code: prng.pick(CODES), percent })
   const changes = {
     deploy: () => deploy(100),
     share: () => deploy(prng.pick([10, 50])),
@@ -142,10 +150,12 @@ async function assertRight(seeds: readonly number[], mayMiss = false): Promise<v
     assert.deepEqual(faults, [])
     for (const one of seen) all.add(one)
   }
-  for (const one of ['deploy', 'share', 'rollback', 'import', 'answered']) assert.ok(all.has(one), one)
+  for (const one of ['deploy', 'share', 'rollback', 'import', 'answered'])
+    assert.ok(all.has(one), one)
 }
 
-test('whatever is deployed, a query is right or fails, and answers again in the end', () => assertRight([2]))
+test('whatever is deployed, a query is right or fails, and answers again in the end', () =>
+  assertRight([2]))
 
 test('the same holds with further seeds [release]', () => assertRight(SEEDS))
 

@@ -93,11 +93,17 @@ test('filters and lists', async (t) => {
       })
       await set(id, model.get(id)!)
 
-      const [teams, ranks] = [[...some(TEAMS).reverse(), 'none', ...some(TEAMS)], some([3, -1, 0, 2])]
+      const [teams, ranks] = [
+        [...some(TEAMS).reverse(), 'none', ...some(TEAMS)],
+        some([3, -1, 0, 2])
+      ]
       const [where, isSelected] = prng.pick<[IndexQuery['where'], (issue: Issue) => boolean]>([
         [{}, () => true],
         [{ team: { in: teams } }, ({ team }) => teams.includes(team)],
-        [{ team: { in: teams }, rank: { gte: 1 } }, ({ team, rank }) => teams.includes(team) && rank >= 1],
+        [
+          { team: { in: teams }, rank: { gte: 1 } },
+          ({ team, rank }) => teams.includes(team) && rank >= 1
+        ],
         [
           { team: { in: teams }, rank: { in: ranks } },
           ({ team, rank }) => teams.includes(team) && ranks.includes(rank)
@@ -142,27 +148,30 @@ test('filters and lists', async (t) => {
     assert.deepEqual(await run.result(), [...before, 'new'])
   })
 
-  await t.test('ISO text selects the dates of a field of "with", and still selects text', async () => {
-    const owners = [new Date('2026-01-30'), new Date('2026-01-31'), '2026-01-31', undefined]
-    for (const [rank, owner] of owners.entries())
-      await set(`d${rank}`, { team: 'dated', rank, ...(owner && { owner }) })
-    for (const [owner, ids] of [
-      ['2026-01-31', 'd1,d2'],
-      [{ in: ['2026-01-30T01:00:00+01:00', null] }, 'd0,d3'],
-      [{ gte: '2026-01-30', lt: '2026-01-31' }, 'd0'],
-      [{ not: { gt: '2026-01-30' } }, 'd0,d3'],
-      [{ prefix: '2026-01-31' }, 'd2'],
-      [{ gte: '2026-01-30', lt: 'z' }, 'd2'],
-      [owners[1], 'd1']
-    ] as [IndexFilter[string], string][]) {
-      const { items } = await b.classes.query('issue', 'ranked', {
-        where: { team: 'dated' },
-        filter: { owner }
-      })
-      assert.equal(items.map(({ id }) => id).join(), ids, JSON.stringify(owner))
+  await t.test(
+    'ISO text selects the dates of a field of "with", and still selects text',
+    async () => {
+      const owners = [new Date('2026-01-30'), new Date('2026-01-31'), '2026-01-31', undefined]
+      for (const [rank, owner] of owners.entries())
+        await set(`d${rank}`, { team: 'dated', rank, ...(owner && { owner }) })
+      for (const [owner, ids] of [
+        ['2026-01-31', 'd1,d2'],
+        [{ in: ['2026-01-30T01:00:00+01:00', null] }, 'd0,d3'],
+        [{ gte: '2026-01-30', lt: '2026-01-31' }, 'd0'],
+        [{ not: { gt: '2026-01-30' } }, 'd0,d3'],
+        [{ prefix: '2026-01-31' }, 'd2'],
+        [{ gte: '2026-01-30', lt: 'z' }, 'd2'],
+        [owners[1], 'd1']
+      ] as [IndexFilter[string], string][]) {
+        const { items } = await b.classes.query('issue', 'ranked', {
+          where: { team: 'dated' },
+          filter: { owner }
+        })
+        assert.equal(items.map(({ id }) => id).join(), ids, JSON.stringify(owner))
+      }
+      for (const rank of owners.keys()) await a.ordered.delete(`issue/d${rank}`)
     }
-    for (const rank of owners.keys()) await a.ordered.delete(`issue/d${rank}`)
-  })
+  )
 
   await t.test('a wrong condition is refused, and never widens the query', async () => {
     const numbers = (length: number) => Array.from({ length }, (_, at) => at)
@@ -191,43 +200,56 @@ test('filters and lists', async (t) => {
       })
   })
 
-  await t.test('a scan ends at its limit, with a cursor that continues and shows nothing', async () => {
-    await set('first', { owner: 'ann', marks: ['a'] })
-    await set('last', { owner: 'ann', marks: ['x', 'y', 'z'] })
-    const marks = Array.from({ length: 1_000 }, (_, at) => `secret${at}`)
-    for (let at = 0; at < 10; at++) await set(`hidden${at}`, { owner: 'bob', marks })
-    const mine = async (node: TestNode, after?: string) => {
-      const { value } = await node.classes.callQuery('issue', 'mine', [after], { actAs: { user: 'ann' } })
-      const { items, ...rest } = value as {
-        items: { fields: { marks: string } }[]
-        next: string
-        isPartial?: true
+  await t.test(
+    'a scan ends at its limit, with a cursor that continues and shows nothing',
+    async () => {
+      await set('first', { owner: 'ann', marks: ['a'] })
+      await set('last', { owner: 'ann', marks: ['x', 'y', 'z'] })
+      const marks = Array.from({ length: 1_000 }, (_, at) => `secret${at}`)
+      for (let at = 0; at < 10; at++) await set(`hidden${at}`, { owner: 'bob', marks })
+      const mine = async (node: TestNode, after?: string) => {
+        const { value } = await node.classes.callQuery('issue', 'mine', [after], {
+          actAs: { user: 'ann' }
+        })
+        const { items, ...rest } = value as {
+          items: { fields: { marks: string } }[]
+          next: string
+          isPartial?: true
+        }
+        return { marks: items.map(({ fields }) => fields.marks).join(), ...rest }
       }
-      return { marks: items.map(({ fields }) => fields.marks).join(), ...rest }
+      const { next, ...first } = await mine(a)
+      assert.deepEqual(first, { marks: 'a', isPartial: true })
+      assert.doesNotMatch(
+        Buffer.from(next.slice(1), 'base64url').toString('latin1'),
+        /secret|hidden/
+      )
+
+      await a.classes.deploy('issue', {
+        code: await classCode(SOURCE.replace('limit: 2', 'limit: 3'))
+      })
+      assert.deepEqual(await mine(b, next), { marks: 'x,y,z' })
+      const { next: plain } = await b.classes.query('issue', 'marked', { limit: 5 })
+      const altered = next.slice(0, 30) + (next[30] === 'A' ? 'B' : 'A') + next.slice(31)
+      for (const forged of [plain, altered, next.slice(0, 40), `.${plain}`, 's', ''])
+        await assert.rejects(mine(b, forged), { code: 'REQUEST_INVALID' })
+      await assert.rejects(b.classes.count('issue', 'marked', { filter: { owner: 'ann' } }), {
+        code: 'SCAN_EXCEEDED'
+      })
     }
-    const { next, ...first } = await mine(a)
-    assert.deepEqual(first, { marks: 'a', isPartial: true })
-    assert.doesNotMatch(Buffer.from(next.slice(1), 'base64url').toString('latin1'), /secret|hidden/)
+  )
 
-    await a.classes.deploy('issue', { code: await classCode(SOURCE.replace('limit: 2', 'limit: 3')) })
-    assert.deepEqual(await mine(b, next), { marks: 'x,y,z' })
-    const { next: plain } = await b.classes.query('issue', 'marked', { limit: 5 })
-    const altered = next.slice(0, 30) + (next[30] === 'A' ? 'B' : 'A') + next.slice(31)
-    for (const forged of [plain, altered, next.slice(0, 40), `.${plain}`, 's', ''])
-      await assert.rejects(mine(b, forged), { code: 'REQUEST_INVALID' })
-    await assert.rejects(b.classes.count('issue', 'marked', { filter: { owner: 'ann' } }), {
-      code: 'SCAN_EXCEEDED'
-    })
-  })
-
-  await t.test('during a rollout to a share, a filter sees the initial value of a new field', async () => {
-    const source = SOURCE.replace("team = ''", "team = ''; level = 3").replace(
-      "['labels', 'owner']",
-      "['labels', 'level']"
-    )
-    await a.classes.deploy('issue', { code: await classCode(source), percent: 50 })
-    const all = await b.classes.count('issue', 'ranked')
-    assert.equal(await b.classes.count('issue', 'ranked', { filter: { level: 3 } }), all)
-    assert.equal(await b.classes.count('issue', 'ranked', { filter: { level: null } }), 0)
-  })
+  await t.test(
+    'during a rollout to a share, a filter sees the initial value of a new field',
+    async () => {
+      const source = SOURCE.replace("team = ''", "team = ''; level = 3").replace(
+        "['labels', 'owner']",
+        "['labels', 'level']"
+      )
+      await a.classes.deploy('issue', { code: await classCode(source), percent: 50 })
+      const all = await b.classes.count('issue', 'ranked')
+      assert.equal(await b.classes.count('issue', 'ranked', { filter: { level: 3 } }), all)
+      assert.equal(await b.classes.count('issue', 'ranked', { filter: { level: null } }), 0)
+    }
+  )
 })

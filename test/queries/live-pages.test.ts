@@ -12,7 +12,10 @@ import {
   PagedList,
   type PageSource
 } from '../../packages/interfaces/client/src/react/pages.ts'
-import { type IndexSource, readPage } from '../../packages/ordered/classes/src/classes/index-pages.ts'
+import {
+  type IndexSource,
+  readPage
+} from '../../packages/ordered/classes/src/classes/index-pages.ts'
 import { EMPTY_ANSWER } from '../../packages/ordered/order/src/indexes/format.ts'
 
 const definition = { key: ['team', 'rank'], with: ['open'] }
@@ -30,7 +33,9 @@ function start(t: TestContext, query: IndexQuery) {
       assert.ok(question.op === 'page')
       const { span, spans = [span], limit } = question
       const found = [...entries.values()]
-        .filter(([position]) => isInSpan(position, span) && spans.some((one) => isInSpan(position, one)))
+        .filter(
+          ([position]) => isInSpan(position, span) && spans.some((one) => isInSpan(position, one))
+        )
         .sort(([a], [b]) => (a < b === span.reverse ? 1 : -1))
       const answer = {
         ...EMPTY_ANSWER,
@@ -52,7 +57,12 @@ function start(t: TestContext, query: IndexQuery) {
       } catch (thrown) {
         error = thrown as Error
       }
-      const state = { ...(value && { value }), ...(error && { error }), ...world.marks, isLoading: false }
+      const state = {
+        ...(value && { value }),
+        ...(error && { error }),
+        ...world.marks,
+        isLoading: false
+      }
       if (last === JSON.stringify(state)) return
       last = JSON.stringify(state)
       show(state)
@@ -62,7 +72,13 @@ function start(t: TestContext, query: IndexQuery) {
     return { retry() {}, stop: () => watches.delete(report) }
   }
   const world = {
-    ...{ query, model, watches, refusal: undefined as Error | undefined, check: (_: string[]) => {} },
+    ...{
+      query,
+      model,
+      watches,
+      refusal: undefined as Error | undefined,
+      check: (_: string[]) => {}
+    },
     state: undefined as unknown as LivePages<IndexItem>,
     marks: {} as { isProvisional?: true },
     signOut() {},
@@ -75,7 +91,8 @@ function start(t: TestContext, query: IndexQuery) {
       entries.set(id, [...indexer.of(id, encodeValue(fields), undefined).entries][0]!)
     },
     fill(from: number, to: number) {
-      for (let rank = from; rank < to; rank++) world.set(`i${rank}`, { team: 'a', rank, open: true })
+      for (let rank = from; rank < to; rank++)
+        world.set(`i${rank}`, { team: 'a', rank, open: true })
     },
     async tick() {
       t.mock.timers.tick(100)
@@ -113,7 +130,11 @@ test('the pages have every item exactly once, while items are added, removed and
       ...(hasList && { where: { team: { in: ['c', 'a'] } } }),
       ...(hasFilter && { filter: { open: true } })
     })
-    const draw = () => ({ team: prng.pick(['a', 'b', 'c']), rank: prng.below(10), open: prng.chance(0.8) })
+    const draw = () => ({
+      team: prng.pick(['a', 'b', 'c']),
+      rank: prng.below(10),
+      open: prng.chance(0.8)
+    })
     const expected = () => {
       const ids = [...world.model]
         .filter(([, { team, open }]) => !(hasList && team === 'b') && !(hasFilter && !open))
@@ -138,7 +159,11 @@ test('the pages have every item exactly once, while items are added, removed and
       await world.settle()
       const shown = world.ids()
       const label = `seed ${seed}, step ${step}`
-      assert.deepEqual(shown, expected().slice(0, world.state.hasMore ? shown.length : undefined), label)
+      assert.deepEqual(
+        shown,
+        expected().slice(0, world.state.hasMore ? shown.length : undefined),
+        label
+      )
       for (const id of before) assert.ok(changed.includes(id) || shown.includes(id), label)
       for (const ids of renders) {
         assert.equal(new Set(ids).size, ids.length, label)
@@ -164,7 +189,10 @@ test('a list stays bounded: empty pages are joined, and a flood of items is not 
   assert.deepEqual([world.ids(), world.watches.size], [['i6', 'i7', 'i8', 'i9'], 1])
   world.fill(-100, 0)
   await world.settle()
-  assert.deepEqual([world.ids().length, world.ids().at(-1), world.state.hasMore], [42, 'i-59', true])
+  assert.deepEqual(
+    [world.ids().length, world.ids().at(-1), world.state.hasMore],
+    [42, 'i-59', true]
+  )
 })
 
 test('the last item of a page stays while it moves to the only other page', async (t) => {

@@ -46,7 +46,10 @@ test('a call that gives only a value fails, unless the value shows that it is pr
     code: await post("onUpgrade() { if (this.rank > 1) throw new Error('no') }")
   })
 
-  const failure = { code: 'INDEX_BUILDING', message: /may miss instances.*halley class status post/ }
+  const failure = {
+    code: 'INDEX_BUILDING',
+    message: /may miss instances.*halley class status post/
+  }
   for (const name of ['ids', 'total', 'varying', 'ignoring']) {
     await assert.rejects(posts[name]!(), failure, name)
     await assert.rejects(reader.pass!(name), failure, name)
@@ -73,7 +76,9 @@ test('a result is provisional if an instance has too many rows for a copy', asyn
   t.mock.property(COPIED_ROWS, 'bytes', 100)
   await using network = await createTestNetwork({ nodes: 3, story: false })
   const node = network.nodes[0]!
-  await node.classes.deploy('post', { code: await post("fill() { comet.rows.put('a', 'x'.repeat(200)) }") })
+  await node.classes.deploy('post', {
+    code: await post("fill() { comet.rows.put('a', 'x'.repeat(200)) }")
+  })
   for (const rank of [1, 2, 3]) await node.classes.call('post', `p${rank}`, 'save', [rank])
   await node.classes.call('post', 'p1', 'fill')
   const code = await post("onUpgrade() { comet.rows.get('a') }")

@@ -13,9 +13,16 @@ import { build } from 'esbuild'
 import type Lot from '../../examples/auction/lot.ts'
 import { keepLive, type Live } from '../../packages/interfaces/client/src/react/live.ts'
 import { prove } from '../../packages/interfaces/client/src/user.ts'
-import { NO_BROWSER, servePage, startBrowser } from '../../packages/interfaces/client/test/browser.ts'
+import {
+  NO_BROWSER,
+  servePage,
+  startBrowser
+} from '../../packages/interfaces/client/test/browser.ts'
 import { ask, bearer, fileOf } from '../../packages/interfaces/gateway/test/served.ts'
-import { IdentityProvider, inSeconds } from '../../packages/interfaces/library/test/identity-provider.ts'
+import {
+  IdentityProvider,
+  inSeconds
+} from '../../packages/interfaces/library/test/identity-provider.ts'
 import { Nodes } from '../../packages/interfaces/library/test/ordered-nodes.ts'
 import { captured } from '../../packages/tools/cli/test/captured.ts'
 import { classCode } from '../support/class-code.ts'
@@ -50,13 +57,17 @@ test('queries', async (t) => {
   const curl = async (request: string, token: string, body?: string, headers = {}) => {
     const [method = '', path = ''] = request.split(' ')
     const form = body !== undefined && { 'content-type': 'application/x-www-form-urlencoded' }
-    const sent = { headers: { ...bearer(token), ...form, ...headers }, ...(body !== undefined && { body }) }
+    const sent = {
+      headers: { ...bearer(token), ...form, ...headers },
+      ...(body !== undefined && { body })
+    }
     const { status, json } = await ask(url, method, path, sent)
     return status === 200 ? json : `${status} ${json.error.code}`
   }
   const code = await readObject(new URL('../../examples/auction/lot.ts', import.meta.url))
   await node.classes.deploy('lot', { code })
-  const lot = (user: string, id: string) => nodes.at('b').object<Lot>('lot', id, { actAs: { user } })
+  const lot = (user: string, id: string) =>
+    nodes.at('b').object<Lot>('lot', id, { actAs: { user } })
   const ends = [1, 2].map((days) => new Date(Date.now() + days * 86_400_000)) as [Date, Date]
   await lot('sam', 'vase').offer('a vase', 10, ends[0])
   await lot('sam', 'clock').offer('a \u001b[31mclock', 10, ends[1])
@@ -86,7 +97,9 @@ test('queries', async (t) => {
     assert.ok(paid.some(({ isWatch }) => isWatch))
     await assert.rejects(endingSoon(1 as never), { code: 'ARGUMENTS_INVALID' })
     await assert.rejects(endingSoon('no cursor'), { code: 'REQUEST_INVALID' })
-    await assert.rejects(connect(t).queries('lot').nothing!.watch().next(), { code: 'METHOD_UNKNOWN' })
+    await assert.rejects(connect(t).queries('lot').nothing!.watch().next(), {
+      code: 'METHOD_UNKNOWN'
+    })
   })
 
   await t.test('a function sees users with keys and with JWTs, and no forged ones', async (t) => {
@@ -109,7 +122,9 @@ test('queries', async (t) => {
     }
     const path = 'POST /v1/queries/lot/myBids'
     const withProof = async (key: string, payload: string[]) =>
-      curl(path, 'page', '[]', { 'halley-proof': await prove(user, { op: 'get', key, payload }, {}) })
+      curl(path, 'page', '[]', {
+        'halley-proof': await prove(user, { op: 'get', key, payload }, {})
+      })
     assert.equal((await withProof('lot/', ['myBids'])).value.bids.length, 1)
     assert.equal(await withProof('lot/', ['endingSoon']), '403 PROOF_INVALID')
     assert.equal(await withProof('lot/clock', ['myBids']), '403 PROOF_INVALID')
@@ -125,41 +140,61 @@ test('queries', async (t) => {
     await assert.rejects(read, { code: 'JWT_EXPIRED' })
   })
 
-  await t.test('only operators reach an index directly, and visitors only their class', async () => {
-    assert.equal(await curl('POST /v1/queries/lot/endingSoon', 'stranger'), '403 RIGHT_MISSING')
-    assert.equal(await curl('GET /v1/queries/lot/endingSoon', 'stranger'), '403 RIGHT_MISSING')
-    for (const path of ['', '/bids', '/bids/count'])
-      for (const token of ['page', 'writer'])
-        assert.equal(await curl(`GET /v1/indexes/lot${path}`, token), '403 RIGHT_MISSING')
-    const before = (date: string) => `where=${encodeURIComponent(JSON.stringify({ endsAt: { lt: date } }))}`
-    const get = (rest: string) => curl(`GET /v1/indexes/lot/${rest}`, 'operator')
-    assert.deepEqual(await get(`ending/count?${before(ends[1].toISOString())}`), { count: 1 })
-    assert.equal((await get('ending?reverse=true&limit=1')).items[0].id, 'clock')
-    for (const wrong of [
-      before('2026-02-30'),
-      'limit=ten',
-      'limit=0',
-      'where=[]',
-      'where={"title":1}',
-      'after=x'
-    ])
-      assert.equal(await get(`ending?${encodeURI(decodeURIComponent(wrong))}`), '400 REQUEST_INVALID', wrong)
-    for (const name of ['endng', 'constructor']) assert.equal(await get(name), '404 INDEX_UNKNOWN')
-  })
+  await t.test(
+    'only operators reach an index directly, and visitors only their class',
+    async () => {
+      assert.equal(await curl('POST /v1/queries/lot/endingSoon', 'stranger'), '403 RIGHT_MISSING')
+      assert.equal(await curl('GET /v1/queries/lot/endingSoon', 'stranger'), '403 RIGHT_MISSING')
+      for (const path of ['', '/bids', '/bids/count'])
+        for (const token of ['page', 'writer'])
+          assert.equal(await curl(`GET /v1/indexes/lot${path}`, token), '403 RIGHT_MISSING')
+      const before = (date: string) =>
+        `where=${encodeURIComponent(JSON.stringify({ endsAt: { lt: date } }))}`
+      const get = (rest: string) => curl(`GET /v1/indexes/lot/${rest}`, 'operator')
+      assert.deepEqual(await get(`ending/count?${before(ends[1].toISOString())}`), { count: 1 })
+      assert.equal((await get('ending?reverse=true&limit=1')).items[0].id, 'clock')
+      for (const wrong of [
+        before('2026-02-30'),
+        'limit=ten',
+        'limit=0',
+        'where=[]',
+        'where={"title":1}',
+        'after=x'
+      ])
+        assert.equal(
+          await get(`ending?${encodeURI(decodeURIComponent(wrong))}`),
+          '400 REQUEST_INVALID',
+          wrong
+        )
+      for (const name of ['endng', 'constructor'])
+        assert.equal(await get(name), '404 INDEX_UNKNOWN')
+    }
+  )
 
   await t.test('the commands call functions, read indexes and show their state', async () => {
     const halley = (...args: string[]) => captured(...args, '--node', url, '--token', 'operator')
-    assert.match((await halley('query', 'lot', 'myBids', '--user', 'ann')).out, /"status": "leading"/)
+    assert.match(
+      (await halley('query', 'lot', 'myBids', '--user', 'ann')).out,
+      /"status": "leading"/
+    )
     assert.equal((await halley('query', 'lot', 'myBids')).code, 3)
     assert.match((await halley('logs', 'lot')).out, /myBids failed: .*USER_MISSING/)
     const { methods } = await node.activity.summary('lot')
     assert.ok(methods.some(({ name, errors }) => name === 'myBids' && errors > 0))
     const first = await halley('index', 'lot', 'ending', '--limit', '1')
     assert.match(first.out, /id +endsAt +title +price\n *vase +\S+ +"a vase" +12/)
-    const rest = await halley('index', 'lot', 'ending', '--after', /--after (\S+)/.exec(first.err)?.[1] ?? '')
+    const rest = await halley(
+      'index',
+      'lot',
+      'ending',
+      '--after',
+      /--after (\S+)/.exec(first.err)?.[1] ?? ''
+    )
     assert.match(rest.out, /price\n *clock .*"a \\u001b\[31mclock"/)
     assert.equal(
-      (await halley('index', 'lot', 'bids', '--all', '--limit', '1', '--json')).out.trim().split('\n').length,
+      (await halley('index', 'lot', 'bids', '--all', '--limit', '1', '--json')).out
+        .trim()
+        .split('\n').length,
       4
     )
     assert.equal(
@@ -170,9 +205,13 @@ test('queries', async (t) => {
       (await halley('index', 'lot', 'ending', '2020-01-01', '--gt', '1')).err,
       /the key has only 1 field: endsAt/
     )
-    const counted = async (...args: string[]) => (await halley('index', 'lot', ...args, '--count')).out.trim()
+    const counted = async (...args: string[]) =>
+      (await halley('index', 'lot', ...args, '--count')).out.trim()
     assert.equal(await counted('bids', '{"in":["12","nobody"]}'), '1')
-    assert.equal(await counted('ending', '--filter', '{"price":{"gt":12},"endsAt":{"gt":"2020-01-01"}}'), '1')
+    assert.equal(
+      await counted('ending', '--filter', '{"price":{"gt":12},"endsAt":{"gt":"2020-01-01"}}'),
+      '1'
+    )
     assert.equal(await counted('ending', JSON.stringify({ in: [ends[1]] })), '1')
     assert.match(
       (await halley('index', 'lot', 'ending', '--filter', 'open')).err,

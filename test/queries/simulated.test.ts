@@ -122,7 +122,10 @@ test('a function cannot write, reach objects, or query without end', async (t) =
   }
   for (const [way, code] of Object.entries(expected))
     await assert.rejects(node.queries('player').misbehave!(way), { code }, way)
-  await assert.rejects(node.queries('player').misbehave!('endless'), /64 actions, and each query is one/)
+  await assert.rejects(
+    node.queries('player').misbehave!('endless'),
+    /64 actions, and each query is one/
+  )
   assert.deepEqual(await node.queries('player').top!(), [30, 20, 10])
 })
 
@@ -149,10 +152,9 @@ test('a count that leaves instances out says so in the log', async (t) => {
 
 test('a watch follows changes, the clock and deploys, reports a partition, and ends with its class', async (t) => {
   const { network, node, set } = await start(t)
-  const [top, running] = ['top', 'running'].map((name) => node.classes.watchQuery('player', name)) as [
-    Watch,
-    Watch
-  ]
+  const [top, running] = ['top', 'running'].map((name) =>
+    node.classes.watchQuery('player', name)
+  ) as [Watch, Watch]
   assert.deepEqual([await next(top), await next(running)], [[30, 20, 10], 0])
   await set('d', 40, network.time + 10_000)
   assert.deepEqual([await next(top), await next(running)], [[40, 30, 20], 1])
@@ -171,7 +173,9 @@ test('a watch follows changes, the clock and deploys, reports a partition, and e
   while (typeof result === 'string') result = await next(top)
   assert.deepEqual(result, [50, 40, 30])
 
-  await node.classes.deploy('player', { code: await classCode(SOURCE.replace('limit: 3', 'limit: 1')) })
+  await node.classes.deploy('player', {
+    code: await classCode(SOURCE.replace('limit: 3', 'limit: 1'))
+  })
   assert.deepEqual(await next(top), [50])
   await node.classes.remove('player')
   await assert.rejects(next(top), { code: 'CLASS_UNKNOWN' })
@@ -314,7 +318,9 @@ test('a workflow queries in steps, which wait for an unreachable group, and whos
   for (const one of network.nodes) one.crash()
   for (const one of network.nodes) one.restart()
   const { mock } = t.mock.method(Indexes.prototype, 'query')
-  mock.mockImplementationOnce(() => Promise.reject(new HalleyError('NO_MAJORITY', 'a group does not answer')))
+  mock.mockImplementationOnce(() =>
+    Promise.reject(new HalleyError('NO_MAJORITY', 'a group does not answer'))
+  )
   await network.advance('10s')
   await run.signal('again')
   assert.deepEqual(await run.result(), [

@@ -28,7 +28,12 @@ const user = (indexes: string, more = '') =>
 
 const TAKEN = { code: 'UNIQUE_TAKEN' }
 
-async function start(t: TestContext, indexes = UNIQUE, more = '', options: TestNetworkOptions = {}) {
+async function start(
+  t: TestContext,
+  indexes = UNIQUE,
+  more = '',
+  options: TestNetworkOptions = {}
+) {
   const network = await createTestNetwork({ nodes: 3, story: false, ...options })
   t.after(() => network.close())
   const node = network.nodes[0] as TestNode
@@ -49,7 +54,9 @@ async function start(t: TestContext, indexes = UNIQUE, more = '', options: TestN
         )
       )
     )
-    return Object.fromEntries([...Map.groupBy(outcomes, String)].map(([one, all]) => [one, all.length]))
+    return Object.fromEntries(
+      [...Map.groupBy(outcomes, String)].map(([one, all]) => [one, all.length])
+    )
   }
   const duplicates = async () => (await node.classes.status('user')).indexes?.[0]?.duplicates
   const swept = () => network.until(async () => (await node.classes.status('user')).outdated === 0)
@@ -95,7 +102,10 @@ test('the loser changes nothing, learns nothing of the winner, and holds up no l
     call('loser', 'signUp', 'secret').catch((error) => error),
     call('loser', 'visit')
   ])
-  assert.deepEqual([before, refused.code, refused.details, after], [2, TAKEN.code, { index: 'byEmail' }, 3])
+  assert.deepEqual(
+    [before, refused.code, refused.details, after],
+    [2, TAKEN.code, { index: 'byEmail' }, 3]
+  )
   assert.doesNotMatch(refused.message, /winner|secret/)
   await network.advance('5s')
   const { email, visits, rows } = await read('loser')
@@ -111,7 +121,9 @@ test('a key is free again when it is given up, deleted or expired', async (t) =>
   await assert.rejects(set('a', { email: 'x' }), TAKEN)
   const [version] = (await node.ordered.exportOne('user/b')).objects[0]!.versions
   await node.ordered.delete('user/b')
-  await node.ordered.import('user/brief', [{ ...version!, expiresAt: Math.round(network.time) + 5_000 }])
+  await node.ordered.import('user/brief', [
+    { ...version!, expiresAt: Math.round(network.time) + 5_000 }
+  ])
   await assert.rejects(set('c', { email: 'x' }), TAKEN)
   await network.advance('6s')
   await set('c', { email: 'x' })
@@ -168,12 +180,17 @@ test('while a group is down, only calls that take a key fail, and they leave it 
   const all = ids(12)
   for (const id of all) await set(id, { email: id })
   const down = network.nodes[2] as TestNode
-  const id = all.find((one) => network.ordered.replicas(`user/${one}`)[0]?.node === node.id) as string
+  const id = all.find(
+    (one) => network.ordered.replicas(`user/${one}`)[0]?.node === node.id
+  ) as string
   down.crash()
-  await assert.rejects(set(id, { email: 'x' }), (error: Error & { code: string; details: object }) => {
-    assert.deepEqual([error.code, error.details], ['BUSY', {}])
-    return /unique key \(byEmail\).*does not answer/.test(error.message)
-  })
+  await assert.rejects(
+    set(id, { email: 'x' }),
+    (error: Error & { code: string; details: object }) => {
+      assert.deepEqual([error.code, error.details], ['BUSY', {}])
+      return /unique key \(byEmail\).*does not answer/.test(error.message)
+    }
+  )
   assert.equal(await call(id, 'visit'), 1)
   await set(id, { email: id })
   await set(id, { email: null })
@@ -196,12 +213,24 @@ test('a rollout enforces the index for all versions, and a deploy without it end
 
 test('duplicates from older data, upgrades and imports are named, and keep working', async (t) => {
   const { node, deploy, call, set, duplicates, swept } = await start(t, PLAIN)
-  for (const [id, email] of Object.entries({ a: 'x', b: 'x', c: 'y', d: 'Y', e: 'z', f: null, g: null }))
+  for (const [id, email] of Object.entries({
+    a: 'x',
+    b: 'x',
+    c: 'y',
+    d: 'Y',
+    e: 'z',
+    f: null,
+    g: null
+  }))
     await set(id, { email })
   const lowering = 'onUpgrade() { this.email &&= this.email.toLowerCase() }'
   const code = await user(UNIQUE, lowering)
   let instances = 0
-  for (let next: string | undefined, isFirst = true; isFirst || next !== undefined; isFirst = false) {
+  for (
+    let next: string | undefined, isFirst = true;
+    isFirst || next !== undefined;
+    isFirst = false
+  ) {
     const page = await node.classes.tryUpgrade('user', { code, limit: 1, ...(next && { next }) })
     instances += page.duplicates?.[0]?.instances ?? 0
     next = page.next
@@ -236,7 +265,10 @@ test('a call that upgrades its instance is refused only for the keys that its me
 test('an open network needs --allow-query, as for queries', async (t) => {
   const closed = await start(t, UNIQUE, '', { nodes: 6, open: true })
   assert.match(closed.warnings.join(), /calls that take a unique key fail with NOT_A_HOME/)
-  await assert.rejects(closed.set('a', { email: 'x' }), { code: 'NOT_A_HOME', message: /--allow-query/ })
+  await assert.rejects(closed.set('a', { email: 'x' }), {
+    code: 'NOT_A_HOME',
+    message: /--allow-query/
+  })
   const { race } = await start(t, UNIQUE, '', { nodes: 6, open: true, allowQuery: ['*'] })
   assert.deepEqual(await race(ids(6), { email: 'x' }), { won: 1, UNIQUE_TAKEN: 5 })
 })

@@ -54,7 +54,9 @@ describe('a first node without its folder rejoins', { concurrency: true }, () =>
       await nodes.stop('a')
       await nodes.at('b').ordered.recover()
       await eventually(() => nodes.at('b').ordered.put('settings', { value: 'old' }))
-      await eventually(async () => nodes.at('b').classes.deploy('counter', { code: await counterCode(1) }))
+      await eventually(async () =>
+        nodes.at('b').classes.deploy('counter', { code: await counterCode(1) })
+      )
       const former = idOf(nodes.at('b'))
       await nodes.stop()
 
@@ -94,9 +96,12 @@ describe('a first node without its folder rejoins', { concurrency: true }, () =>
     await nodes.start('c', { listen })
     await nodes.at('c').ordered.get('settings')
     await nodes.start('b', { bootstrap: listen })
-    await Promise.all(nodes.all.map((node) => eventually(() => node.ordered.put(node.id, { value: 1 }))))
+    await Promise.all(
+      nodes.all.map((node) => eventually(() => node.ordered.put(node.id, { value: 1 })))
+    )
     for (const node of nodes.all)
-      for (const { id } of nodes.all) assert.equal((await eventually(() => node.ordered.get(id))).value, 1)
+      for (const { id } of nodes.all)
+        assert.equal((await eventually(() => node.ordered.get(id))).value, 1)
   })
 })
 
@@ -107,7 +112,13 @@ test('a lone node stays apart if it acknowledged an ordered write before its res
   await nodes.at('c').ordered.put('settings', { value: 'new' })
   await nodes.stop()
   await nodes.start('c', { listen })
-  const old = await createNode({ n: 1, workers: 0, data: nodes.folderOf('b'), bootstrap: listen, log() {} })
+  const old = await createNode({
+    n: 1,
+    workers: 0,
+    data: nodes.folderOf('b'),
+    bootstrap: listen,
+    log() {}
+  })
   await using _ = { [Symbol.asyncDispose]: () => old.stop() }
   await until(() => nodes.logged('c', 'node-refused'), 'the refusal')
   assert.equal((await nodes.at('c').ordered.get('settings')).value, 'new')

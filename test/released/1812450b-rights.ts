@@ -8,7 +8,10 @@ const [CREATOR, OTHER] = [{ through: 0 }, { through: 1 }]
 const FORCE = { options: { force: true } }
 const GONE = { do: 'get', gives: { found: false } }
 
-const deployTill = (...flags: string[]) => ({ do: 'command', args: ['deploy', 'second/till.ts', ...flags] })
+const deployTill = (...flags: string[]) => ({
+  do: 'command',
+  args: ['deploy', 'second/till.ts', ...flags]
+})
 const removeTill = { do: 'command', args: ['class', 'remove', 'till', '--yes'] }
 
 /** On an open network, every other node is a stranger. */

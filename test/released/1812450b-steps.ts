@@ -4,7 +4,11 @@ import assert from 'node:assert/strict'
 import { inspect } from 'node:util'
 import type { Client, GetResult, User } from '@halley/client'
 import { fromJson } from '@halley/model'
-import { announcePath, httpGet, textOf } from '../../packages/applications/bittorrent/test/tracker/client.ts'
+import {
+  announcePath,
+  httpGet,
+  textOf
+} from '../../packages/applications/bittorrent/test/tracker/client.ts'
 import { eventually } from '../support/wait.ts'
 import { PENDING_MS } from './archive.ts'
 
@@ -83,7 +87,8 @@ export async function checkStep(
     else await assert.rejects(performed, { code: step.fails })
   }
   try {
-    if (READS.has(step.do)) for (const node of target.nodes) await eventually(() => checkAt(node), PENDING_MS)
+    if (READS.has(step.do))
+      for (const node of target.nodes) await eventually(() => checkAt(node), PENDING_MS)
     else await checkAt(target.nodes[step.through ?? 0]!)
   } catch (cause) {
     throw new Error(`the step ${JSON.stringify(step).slice(0, 200)} failed: ${cause}`, { cause })
@@ -121,7 +126,10 @@ async function perform(
     case 'delete':
       return space.delete(key, options)
     case 'inspect':
-      return inspectAt(node, `/v1/${isOrdered ? 'ordered' : 'objects'}/${encodeURIComponent(key)}/inspect`)
+      return inspectAt(
+        node,
+        `/v1/${isOrdered ? 'ordered' : 'objects'}/${encodeURIComponent(key)}/inspect`
+      )
     case 'get owned': {
       const result = await client.owned.get(key, step.options)
       return { ...result, entries: sortedValues(result.entries) }
@@ -156,7 +164,10 @@ async function perform(
   }
 }
 
-function compare({ do: action, gives = {}, inOrder, atLeast = {}, somewhere = [] }: Step, found: unknown) {
+function compare(
+  { do: action, gives = {}, inOrder, atLeast = {}, somewhere = [] }: Step,
+  found: unknown
+) {
   const result = found as Record<string, unknown>
   for (const [field, json] of Object.entries(gives)) {
     const [actual, wanted] = [result[field] ?? null, fromJson(json)]
@@ -187,7 +198,9 @@ const inFull = (value: unknown): string =>
   inspect(value, { depth: null, maxArrayLength: null, maxStringLength: null })
 
 function sortedValues(all: readonly { readonly value: unknown }[]): unknown[] {
-  return all.map(({ value }) => value).sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1))
+  return all
+    .map(({ value }) => value)
+    .sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1))
 }
 
 const withSiblingValues = (result: GetResult) => ({

@@ -62,13 +62,23 @@ for (const [command, path] of [
     const words = [command, join(folder, path), '--no-save', '--node', node.http]
     await startShifted(t, shiftMs, LAUNCHER, ...words).succeeds()
     const entries = expected.entries.filter(({ onlyInFolders }) => !onlyInFolders)
-    await checkEntries(t, await targetOf(t, { folder, expected, shiftMs, nodes: [node], tracker }), entries)
+    await checkEntries(
+      t,
+      await targetOf(t, { folder, expected, shiftMs, nodes: [node], tracker }),
+      entries
+    )
   })
 
-async function checkEntries(t: TestContext, target: Target, entries: readonly Entry[]): Promise<void> {
+async function checkEntries(
+  t: TestContext,
+  target: Target,
+  entries: readonly Entry[]
+): Promise<void> {
   await Promise.all(
     entries.map((entry) =>
-      t.test(`${entry.ordered ? 'ordered ' : ''}${entry.key.slice(0, 80)}`, () => checkEntry(target, entry))
+      t.test(`${entry.ordered ? 'ordered ' : ''}${entry.key.slice(0, 80)}`, () =>
+        checkEntry(target, entry)
+      )
     )
   )
 }
@@ -107,14 +117,32 @@ async function targetOf(t: TestContext, running: Running): Promise<Target> {
   }
   const halley = async (words: readonly string[], through = 0) => {
     const [env, ...variables] = withShiftedClock(shiftMs) as [string, ...string[]]
-    const node = ['--node', nodes[through]!.http, ...(token === undefined ? [] : ['--token', token])]
+    const node = [
+      '--node',
+      nodes[through]!.http,
+      ...(token === undefined ? [] : ['--token', token])
+    ]
     const command = [...variables, process.execPath, LAUNCHER, ...words, ...node]
-    const { code, err } = await new Program(env, command, { cwd: project, stdin: 'ignore' }).result()
-    if (code !== 0) throw Object.assign(new Error(err), { code: /\b[A-Z]+(_[A-Z]+)+\b/.exec(err)?.[0] })
+    const { code, err } = await new Program(env, command, {
+      cwd: project,
+      stdin: 'ignore'
+    }).result()
+    if (code !== 0)
+      throw Object.assign(new Error(err), { code: /\b[A-Z]+(_[A-Z]+)+\b/.exec(err)?.[0] })
   }
   const find = async (topic: string) => {
     const visitor = join(import.meta.dirname, '1812450b-visitor.ts')
-    return JSON.parse(await startShifted(t, shiftMs, visitor, nodes[0]!.addresses[0]!, topic).succeeds())
+    return JSON.parse(
+      await startShifted(t, shiftMs, visitor, nodes[0]!.addresses[0]!, topic).succeeds()
+    )
   }
-  return { nodes: nodes.map(reach), isOpen: running.isOpen ?? false, people, sources, tracker, halley, find }
+  return {
+    nodes: nodes.map(reach),
+    isOpen: running.isOpen ?? false,
+    people,
+    sources,
+    tracker,
+    halley,
+    find
+  }
 }

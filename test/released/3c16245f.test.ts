@@ -25,8 +25,11 @@ interface Open {
 
 const WORKFLOWS = ['rental', 'marked', 'legacy']
 
-const open = <Expected>(t: TestContext, name: string, first?: string[]): Promise<Stored<Expected>> =>
-  openStored(t, '3c16245f', name, WORKFLOWS, first)
+const open = <Expected>(
+  t: TestContext,
+  name: string,
+  first?: string[]
+): Promise<Stored<Expected>> => openStored(t, '3c16245f', name, WORKFLOWS, first)
 
 describe('the networks of 3c16245f', { concurrency: true }, () => {
   test('private', { concurrency: true }, async (t) => {
@@ -52,16 +55,20 @@ describe('the networks of 3c16245f', { concurrency: true }, () => {
   })
 
   test('bereft', async (t) => {
-    const { expected, ask, client, start } = await open<Record<'held' | 'missing', string[]>>(t, 'bereft', [
-      'node-1'
-    ])
+    const { expected, ask, client, start } = await open<Record<'held' | 'missing', string[]>>(
+      t,
+      'bereft',
+      ['node-1']
+    )
     const has = (key: string) =>
       eventually(async () => assert.equal((await client.get(key)).value, key), PENDING_MS)
     await Promise.all(expected.held.map(has))
     const create = { method: 'PUT', headers: { 'if-none-match': '*' }, body: '{"value":1}' }
     for (const init of [{}, create])
       await Promise.all(
-        expected.missing.map((key) => assert.rejects(ask(`/v1/objects/${key}`, init), /READ_QUORUM_UNMET/))
+        expected.missing.map((key) =>
+          assert.rejects(ask(`/v1/objects/${key}`, init), /READ_QUORUM_UNMET/)
+        )
       )
     await start('node-2')
     await Promise.all(expected.missing.map(has))
@@ -117,7 +124,8 @@ async function checkUndo(network: Stored<Private>): Promise<void> {
 }
 
 async function checkRivals({ client }: Stored<Open>): Promise<void> {
-  const answers = async () => new Set((await client.get('name')).siblings?.map(({ value }) => value))
+  const answers = async () =>
+    new Set((await client.get('name')).siblings?.map(({ value }) => value))
   const expected = (text: string, count: number) =>
     new Set([
       { who: 'ann', text, count },
@@ -139,7 +147,12 @@ async function checkSetAside(network: Stored<Open>): Promise<void> {
   const { expected, processes, client } = network
   const name = basename(expected.setAside)
   assert.match((await halley(network, 'health')).out, new RegExp(name))
-  const { code, err } = await halley(network, 'restore', join(processes.folderOf('node-1'), name), 'aside')
+  const { code, err } = await halley(
+    network,
+    'restore',
+    join(processes.folderOf('node-1'), name),
+    'aside'
+  )
   assert.equal(code, 0, err)
   assert.equal((await client.ordered.get('aside')).value, 'kept')
   assert.equal((await client.ordered.get('first')).value, 1)

@@ -27,7 +27,11 @@ interface Expected {
   }
   readonly rows: { readonly written: number; readonly deleted: string }
   readonly timer: readonly string[]
-  readonly message: { readonly ann: number; readonly bob: number; readonly answers: readonly string[] }
+  readonly message: {
+    readonly ann: number
+    readonly bob: number
+    readonly answers: readonly string[]
+  }
   readonly networks: Record<Placement, ExpectedOfNetwork>
 }
 
@@ -133,13 +137,19 @@ for (const placement of PLACEMENTS)
     await t.test('keeps each instance at its version of its class', async () => {
       for (const [name, instances] of Object.entries({ account: accounts, likes }))
         for (const [id, shown] of Object.entries(instances))
-          assert.deepEqual(await client.object<{ show(): Value }>(name, id).show(), shown, `${name}/${id}`)
+          assert.deepEqual(
+            await client.object<{ show(): Value }>(name, id).show(),
+            shown,
+            `${name}/${id}`
+          )
     })
 
     await t.test('has its rows', async () => {
       const rows: unknown[] = []
       for (let after: string | undefined = ''; after !== undefined;) {
-        const page = await ask(`/v1/ordered/account%2Fbook/rows?limit=500${after && `&after=${after}`}`)
+        const page = await ask(
+          `/v1/ordered/account%2Fbook/rows?limit=500${after && `&after=${after}`}`
+        )
         rows.push(...page.rows!)
         after = page.next
       }
@@ -153,7 +163,10 @@ for (const placement of PLACEMENTS)
     })
 
     await t.test('fires the timer that came due, and keeps the other', async () => {
-      await eventually(async () => assert.deepEqual((await show('alarm')).rung, expected.timer), PENDING_MS)
+      await eventually(
+        async () => assert.deepEqual((await show('alarm')).rung, expected.timer),
+        PENDING_MS
+      )
       const timers = (await inspect('ordered/account%2Falarm'))?.timers
       assert.deepEqual(
         timers?.map(({ name, every }) => [name, every]),
@@ -203,7 +216,11 @@ async function open(t: TestContext, placement: Placement) {
 
   const webhooks: unknown[] = []
   const shop = createServer(async (request, response) => {
-    webhooks.push({ id: request.headers['webhook-id'], path: request.url, body: await json(request) })
+    webhooks.push({
+      id: request.headers['webhook-id'],
+      path: request.url,
+      body: await json(request)
+    })
     response.end()
   }).listen(0, '127.0.0.1')
   t.after(() => shop.close().closeAllConnections())

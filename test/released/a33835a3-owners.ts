@@ -25,7 +25,9 @@ export function proofOf(
   owner: Owner,
   request: Parameters<typeof proveOwner>[2]
 ) {
-  return { 'halley-owner': proveOwner(expected.owners[owner].privateKey, Date.now() + shiftMs, request) }
+  return {
+    'halley-owner': proveOwner(expected.owners[owner].privateKey, Date.now() + shiftMs, request)
+  }
 }
 
 export async function hasOwnedObjects(
@@ -39,7 +41,8 @@ export async function hasOwnedObjects(
     const { versions } = await eventually(() =>
       ask<{ versions: Record<string, unknown>[] }>(`${path}/inspect`)
     )
-    const heir = handedTo === undefined || handedTo === 'nobody' ? handedTo : owners[handedTo].publicKey
+    const heir =
+      handedTo === undefined || handedTo === 'nobody' ? handedTo : owners[handedTo].publicKey
     assert.deepEqual(
       versions.map((one) => [one.ownedBy, one.handedTo]),
       [[owners[ownedBy].publicKey, heir]]
@@ -66,7 +69,8 @@ export async function guardsOwnedObjects(network: Stored<WithOwners>, space: Spa
     const entitled = handedTo ?? ownedBy
     await assert.rejects(objects.deploy(key, { code }), { code: 'NOT_OWNER' })
     for (const other of OWNERS.filter((owner) => owner !== entitled))
-      for (const adopt of [false, true]) await assert.rejects(deploy(key, other, adopt), /NOT_OWNER/)
+      for (const adopt of [false, true])
+        await assert.rejects(deploy(key, other, adopt), /NOT_OWNER/)
     // With W = 1, a deploy through another node might not see this put.
     await ask(`/v1/${space}/${key}`, {
       method: 'PUT',

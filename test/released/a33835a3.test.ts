@@ -5,7 +5,10 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'
 import type { RunStatus } from '@halley/client'
-import { announcePath, httpGet } from '../../packages/applications/bittorrent/test/tracker/client.ts'
+import {
+  announcePath,
+  httpGet
+} from '../../packages/applications/bittorrent/test/tracker/client.ts'
 import { Processes } from '../force/processes.ts'
 import { LAUNCHER } from '../support/program.ts'
 import { eventually, until } from '../support/wait.ts'
@@ -41,10 +44,18 @@ describe('the networks of a33835a3', { concurrency: true }, () => {
     await t.test('has its topic, for visitors that come by WebSocket', async (t) => {
       const address = network.nodes[0]!.addresses.find((one) => one.includes('/ws/'))!
       const visitors = join(import.meta.dirname, 'a33835a3-visitors.ts')
-      await startShifted(t, network.shiftMs, visitors, address, ...network.expected.topic).succeeds()
+      await startShifted(
+        t,
+        network.shiftMs,
+        visitors,
+        address,
+        ...network.expected.topic
+      ).succeeds()
     })
     await t.test('lets no timer of the lone node undo a write', () => checkReunion(network))
-    await t.test('has its owned objects', () => hasOwnedObjects(network, network.expected, 'objects'))
+    await t.test('has its owned objects', () =>
+      hasOwnedObjects(network, network.expected, 'objects')
+    )
     await t.test('guards them', () => guardsOwnedObjects(network, 'objects'))
     await t.test('has the failures of its timers', () => checkTimerFailures(network))
   })
@@ -53,9 +64,13 @@ describe('the networks of a33835a3', { concurrency: true }, () => {
     const network = await open<Private>(t, 'private')
     await network.servingGroups()
     await t.test('has its tracker object and its swarm', () => checkTracker(network.expected))
-    await t.test('has its owned objects', () => hasOwnedObjects(network, network.expected, 'ordered'))
+    await t.test('has its owned objects', () =>
+      hasOwnedObjects(network, network.expected, 'ordered')
+    )
     await t.test('guards them', () => guardsOwnedObjects(network, 'ordered'))
-    await t.test('keeps its failed cleanups until they are resumed or deleted', () => checkRuns(network))
+    await t.test('keeps its failed cleanups until they are resumed or deleted', () =>
+      checkRuns(network)
+    )
     for (const name of Object.keys(network.expected.backups))
       await t.test(`restores the backup ${name}`, (t) => checkRestore(t, network, name))
     for (const name of ['nightly', 'drafted', 'planned'])
@@ -72,7 +87,9 @@ async function checkReunion({ ask, client, expected }: Stored<Open>): Promise<vo
   }
   for (const [key, says] of Object.entries(expected.apart))
     await eventually(async () => {
-      const { replicas } = await ask<{ replicas: { versions: string[] }[] }>(`/v1/objects/${key}/inspect`)
+      const { replicas } = await ask<{ replicas: { versions: string[] }[] }>(
+        `/v1/objects/${key}/inspect`
+      )
       const held = replicas.map(({ versions }) => versions.toSorted())
       assert.deepEqual(held, Array(3).fill(held[0]))
       const versions = await versionsOf(key)
@@ -92,12 +109,15 @@ async function checkTimerFailures(network: Stored<Open>): Promise<void> {
   const { ask, client, expected } = network
   const failures = async (query = '', headers = {}) => {
     const { versions } = await eventually(() =>
-      ask<{ versions: { timerFailures: TimerFailure[] }[] }>(`/v1/objects/alarm/inspect${query}`, { headers })
+      ask<{ versions: { timerFailures: TimerFailure[] }[] }>(`/v1/objects/alarm/inspect${query}`, {
+        headers
+      })
     )
     return Object.fromEntries(versions.at(-1)!.timerFailures.map((one) => [one.timer, one]))
   }
   const { message, ...shown } = expected.failure
-  const ofOwner = () => failures('?owned=true', proofOf(network, 'ann', { action: 'inspect', key: 'alarm' }))
+  const ofOwner = () =>
+    failures('?owned=true', proofOf(network, 'ann', { action: 'inspect', key: 'alarm' }))
   const { once, often } = await ofOwner()
   assert.deepEqual(once, { ...shown, message: once!.message })
   assert.match(once!.message, new RegExp(message))
@@ -127,8 +147,12 @@ async function checkTracker({ tracker }: Private): Promise<void> {
   assert.equal(Buffer.from(refusal).toString(), 'not you')
 }
 
-async function hasRuns({ client }: Pick<Stored<unknown>, 'client'>, { runs }: Private): Promise<void> {
-  for (const [id, status] of Object.entries(runs)) await hasStatus(client.workflow('payout', id), status)
+async function hasRuns(
+  { client }: Pick<Stored<unknown>, 'client'>,
+  { runs }: Private
+): Promise<void> {
+  for (const [id, status] of Object.entries(runs))
+    await hasStatus(client.workflow('payout', id), status)
 }
 
 async function checkRuns(network: Stored<Private>): Promise<void> {
@@ -136,12 +160,17 @@ async function checkRuns(network: Stored<Private>): Promise<void> {
   const run = (id: string) => client.workflow('payout', id)
   const lists = (ids: readonly string[]) =>
     eventually(async () => {
-      const { runs } = await ask<{ runs: { id: string }[] }>('/v1/workflows/payout?state=cleanup-failed')
+      const { runs } = await ask<{ runs: { id: string }[] }>(
+        '/v1/workflows/payout?state=cleanup-failed'
+      )
       assert.deepEqual(runs.map(({ id }) => id).sort(), ids)
       const { workflows } = await ask<{ workflows: { failedCleanups?: number }[] }>('/v1/workflows')
       assert.equal(workflows[0]!.failedCleanups ?? 0, ids.length)
     })
-  await eventually(() => assert.rejects(run('refunded').status(), { code: 'RUN_UNKNOWN' }), PENDING_MS)
+  await eventually(
+    () => assert.rejects(run('refunded').status(), { code: 'RUN_UNKNOWN' }),
+    PENDING_MS
+  )
   await hasRuns(network, expected)
   await lists(Object.keys(expected.runs))
 
@@ -181,7 +210,14 @@ async function checkNewBackup(
   const notes = text(`backups/${name}/notes.txt`)
   const cut = text(`backups/${name}/CUT`)
   const target = [...options.nodes.flatMap((url) => ['--node', url]), '--token', options.token!]
-  await startShifted(t, shiftMs, LAUNCHER, 'backup', join(folder, 'backups', name), ...target).succeeds()
+  await startShifted(
+    t,
+    shiftMs,
+    LAUNCHER,
+    'backup',
+    join(folder, 'backups', name),
+    ...target
+  ).succeeds()
   assert.notEqual(text(`backups/${name}/CUT`), cut)
   assert.equal(text(`backups/${name}/notes.txt`), notes)
 }

@@ -16,9 +16,19 @@ const WITHOUT_ROWS = 'e101958'
 const RELEASES = [WITHOUT_ROWS, '687cd01b', PREVIOUS_RELEASE]
 
 /** Starts a machine at an address. Returns the flags with which other machines join it. */
-type Start = (programs: Programs, host: string, flags: readonly string[]) => Promise<readonly string[]>
+type Start = (
+  programs: Programs,
+  host: string,
+  flags: readonly string[]
+) => Promise<readonly string[]>
 
-type Ask = (machine: number, method: string, path: string, body?: string, headers?: object) => Promise<string>
+type Ask = (
+  machine: number,
+  method: string,
+  path: string,
+  body?: string,
+  headers?: object
+) => Promise<string>
 
 /** The first start of a version also bundles it. */
 const START_MS = 300_000
@@ -38,7 +48,8 @@ const APPLICATIONS: Record<string, Record<'store' | 'check', (ask: Ask) => Promi
     async check(ask) {
       assert.equal(await ask(2, 'GET', '/laptop/config'), 'config')
       assert.deepEqual(JSON.parse(await ask(1, 'GET', '/laptop/data/')), PACKS.map(hashOf).sort())
-      for (const pack of PACKS) assert.ok((await ask(0, 'GET', `/laptop/data/${hashOf(pack)}`)) === pack)
+      for (const pack of PACKS)
+        assert.ok((await ask(0, 'GET', `/laptop/data/${hashOf(pack)}`)) === pack)
       assert.equal(await ask(1, 'GET', `/${hashOf('a photo')}`), 'a photo')
       await ask(1, 'DELETE', `/${hashOf('a photo')}`)
       await ask(1, 'DELETE', '/laptop/')
@@ -87,12 +98,18 @@ function byCommand(launcher: string, application: string): Start {
 function byScript(checkout: string, application: string): Start {
   return async (programs, host, flags) => {
     const words = [join(checkout, 'examples', application, 'serve.ts'), '--listen', host, ...flags]
-    const line = await programs.start(process.execPath, words, { limitMs: START_MS }).says('--bootstrap')
+    const line = await programs
+      .start(process.execPath, words, { limitMs: START_MS })
+      .says('--bootstrap')
     return line.slice(line.indexOf('--bootstrap')).split(' ')
   }
 }
 
-async function withMachines(start: Start, folder: string, act: (ask: Ask) => Promise<void>): Promise<void> {
+async function withMachines(
+  start: Start,
+  folder: string,
+  act: (ask: Ask) => Promise<void>
+): Promise<void> {
   const programs = new Programs()
   const port = await freePorts(3)
   const hosts = [0, 1, 2].map((at) => `127.0.0.1:${port + at}`)
@@ -103,7 +120,11 @@ async function withMachines(start: Start, folder: string, act: (ask: Ask) => Pro
     for (const at of [1, 2]) await startAt(at, joining)
     await act(async (machine, method, path, body, more) => {
       const headers = { authorization: `Basic ${btoa('ann:secret')}`, ...more }
-      const answer = await fetch(`http://${hosts[machine]}${path}`, { method, headers, body: body ?? null })
+      const answer = await fetch(`http://${hosts[machine]}${path}`, {
+        method,
+        headers,
+        body: body ?? null
+      })
       const text = await answer.text()
       assert.ok(answer.ok, `${method} ${path}: ${answer.status} ${text}`)
       return text

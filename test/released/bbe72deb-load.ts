@@ -32,7 +32,10 @@ export async function hasWrites({ client, expected }: Stored<WithLoad>): Promise
   const has = async (key: string, acknowledged: unknown, inFlight: unknown) => {
     const { value, siblings } = await client.get(key)
     if (!expected.unsure.includes(key))
-      return assert.deepEqual({ key, value, siblings }, { key, value: acknowledged, siblings: undefined })
+      return assert.deepEqual(
+        { key, value, siblings },
+        { key, value: acknowledged, siblings: undefined }
+      )
     for (const one of siblings?.map((sibling) => sibling.value) ?? [value])
       if (!isDeepStrictEqual(one, inFlight))
         assert.deepEqual({ key, value: one }, { key, value: acknowledged })
@@ -50,7 +53,9 @@ export async function hasCopies(network: Stored<WithLoad>): Promise<void> {
   const { expected, folder } = network
   const { sources } = readJson(folder, 'expected.json')
   const valuesOf = async (key: string) =>
-    (await eventually(() => settled(network, key), PENDING_MS)).filter(({ kind }) => kind === 'value')
+    (await eventually(() => settled(network, key), PENDING_MS)).filter(
+      ({ kind }) => kind === 'value'
+    )
 
   await forEachKey(expected.values, async (at) => {
     const key = `value-${at}`

@@ -81,7 +81,11 @@ export async function deploysMailboxes(target: Target, group: Group): Promise<vo
   for (const name of OWNED) {
     const key = `${group}/${name}`
     await assert.rejects(client.deploy(key, { code }), { code: 'NOT_OWNER' })
-    const proof = proveOwner(expected.owner.privateKey, Date.now() + shiftMs, { action: 'deploy', key, code })
+    const proof = proveOwner(expected.owner.privateKey, Date.now() + shiftMs, {
+      action: 'deploy',
+      key,
+      code
+    })
     await deploy(key, '?owned=true', { 'halley-owner': proof })
     await eventually(() => shows(target, key, { ...expected.says[name]!, edition: 3 }))
   }
@@ -111,8 +115,16 @@ async function versionsOf(target: Target, key: string) {
 }
 
 /** @param isConflict a write whose upgrade has failed is missing */
-async function shows({ client }: Target, key: string, mailbox: Mailbox, isConflict = false): Promise<void> {
+async function shows(
+  { client }: Target,
+  key: string,
+  mailbox: Mailbox,
+  isConflict = false
+): Promise<void> {
   const read = await client.get(key)
   const values = (read.siblings ?? [read]).map(({ value }) => value)
-  assert.deepEqual([key, values, read.isConflict === true], [key, [{ by: null, ...mailbox }], isConflict])
+  assert.deepEqual(
+    [key, values, read.isConflict === true],
+    [key, [{ by: null, ...mailbox }], isConflict]
+  )
 }

@@ -16,7 +16,9 @@ const shows = (caller: typeof asAuthor, text: string | undefined) =>
 
 await shows(asAuthor, 'written')
 await shows(asStranger, 'hidden')
-await assert.rejects(node.put('diary', { value: 'forged', update: true, ...asStranger }), { code: 'REFUSED' })
+await assert.rejects(node.put('diary', { value: 'forged', update: true, ...asStranger }), {
+  code: 'REFUSED'
+})
 await assert.rejects(node.delete('diary', asStranger), { code: 'REFUSED' })
 await node.put('diary', { value: 'changed', update: true, ...asAuthor })
 await shows(asAuthor, 'changed')

@@ -5,7 +5,10 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'
 import type { CreateNodeOptions, HintsView, Status } from 'halley'
-import { announcePath, httpGet } from '../../packages/applications/bittorrent/test/tracker/client.ts'
+import {
+  announcePath,
+  httpGet
+} from '../../packages/applications/bittorrent/test/tracker/client.ts'
 import { acquainted } from '../force/processes.ts'
 import { eventually } from '../support/wait.ts'
 import { PENDING_MS, startShifted, unpack } from './archive.ts'
@@ -50,7 +53,9 @@ describe('the networks of bbe72deb', { concurrency: 2 }, () => {
     await t.test('hands over its hints for that node', (t) => checkHints(t, network))
     await t.test('has three equal copies of each key', () => hasCopies(network))
     await t.test('still has every acknowledged write', () => hasWrites(network))
-    await t.test('has its strict tracker object and its swarm', () => checkTracker(network.expected))
+    await t.test('has its strict tracker object and its swarm', () =>
+      checkTracker(network.expected)
+    )
     await t.test('tells own from inherited failures of cleanups', () => checkRuns(network))
   })
 
@@ -63,7 +68,9 @@ describe('the networks of bbe72deb', { concurrency: 2 }, () => {
       assert.ok(loneClock.ticks >= lone.expected.ticks, `${loneClock.ticks} ticks`)
 
       const network = await withAllNodes(t, lone)
-      await t.test('keeps the ticks that crossed a deploy', () => checkClock(network, loneClock.ticks))
+      await t.test('keeps the ticks that crossed a deploy', () =>
+        checkClock(network, loneClock.ticks)
+      )
       for (const group of GROUPS) {
         await t.test(`has both sides' changes of ${group}/*`, () =>
           hasMailboxes(network, group, name === 'open')
@@ -71,7 +78,9 @@ describe('the networks of bbe72deb', { concurrency: 2 }, () => {
         await t.test(`deploys to ${group}/*`, () => deploysMailboxes(network, group))
         await t.test(`writes to ${group}/*`, () => addsLetters(network, group))
       }
-      await t.test("has its user's object", (t) => checkDiary(t, network, membershipOf(network.folder, name)))
+      await t.test("has its user's object", (t) =>
+        checkDiary(t, network, membershipOf(network.folder, name))
+      )
     })
 
   test('export', checkExport)
@@ -79,11 +88,17 @@ describe('the networks of bbe72deb', { concurrency: 2 }, () => {
 })
 
 /** A hint whose home stays away for too long goes to the other homes instead, so both ends count. */
-async function checkHints(t: TestContext, { nodes, options, start }: Stored<Loaded>): Promise<void> {
+async function checkHints(
+  t: TestContext,
+  { nodes, options, start }: Stored<Loaded>
+): Promise<void> {
   await start('node-3')
   for (const [at, node] of nodes.entries()) {
     const { ask } = connect(t, [node], options.token)
-    await eventually(async () => assert.equal((await ask<HintsView>('/v1/hints')).copies, 0), PENDING_MS)
+    await eventually(
+      async () => assert.equal((await ask<HintsView>('/v1/hints')).copies, 0),
+      PENDING_MS
+    )
     const { counters } = await ask<Status>('/v1/status')
     const handedOver = counters.hintsDelivered! + counters.hintsRehomed!
     assert.ok(handedOver >= HINTS[at]!, `${handedOver} of ${HINTS[at]} hints`)
@@ -97,7 +112,9 @@ async function checkTracker({ tracker }: Loaded): Promise<void> {
     (await httpGet(tracker, announcePath(hash, port, `&left=1&compact=1${query}`))).answer
   const portsOffered = async () => {
     const peers = Buffer.from((await announce(7100)).get('peers') as Uint8Array)
-    return Array.from({ length: peers.length / 6 }, (_, at) => peers.readUInt16BE(6 * at + 4)).sort()
+    return Array.from({ length: peers.length / 6 }, (_, at) =>
+      peers.readUInt16BE(6 * at + 4)
+    ).sort()
   }
   await eventually(async () => assert.deepEqual(await portsOffered(), [7001, 7002]))
   const refusal = (await announce(7666)).get('failure reason') as Uint8Array
@@ -111,10 +128,15 @@ async function checkTracker({ tracker }: Loaded): Promise<void> {
 async function checkRuns({ ask, client, expected, servingGroups }: Stored<Loaded>): Promise<void> {
   await servingGroups()
   for (const [id, codes] of Object.entries(expected.runs)) {
-    const { state, cleanupError, inheritedCleanupError } = await client.workflow('payout', id).status()
+    const { state, cleanupError, inheritedCleanupError } = await client
+      .workflow('payout', id)
+      .status()
     assert.equal(state, 'completed')
     assert.deepEqual(
-      { cleanupError: cleanupError?.code ?? null, inheritedCleanupError: inheritedCleanupError?.code },
+      {
+        cleanupError: cleanupError?.code ?? null,
+        inheritedCleanupError: inheritedCleanupError?.code
+      },
       codes
     )
   }

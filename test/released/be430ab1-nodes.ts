@@ -20,7 +20,11 @@ interface ExpectedOfNetwork {
   readonly groups: number
   readonly openAt: number
   readonly lots: Record<string, { readonly tags: ReadonlySet<string> }>
-  readonly queries: readonly { readonly name: string; readonly args: Value[]; readonly value: Value }[]
+  readonly queries: readonly {
+    readonly name: string
+    readonly args: Value[]
+    readonly value: Value
+  }[]
   readonly likes: Value
   readonly runs: Record<string, { readonly status: RunStatus; readonly request?: Received }>
   readonly failedWebhook: Received
@@ -67,7 +71,13 @@ export async function openCluster(t: TestContext, placement: Placement, nodes: '
   const started = await Promise.all(nodes === 'stored' ? NODES.map(startOwn) : [startEmpty()])
   /** Runs a command against the first node, and throws if it fails. */
   const halley = async (...words: string[]): Promise<void> => {
-    const { code, out, err } = await processes.run(...words, '--node', started[0]!.http, '--token', token)
+    const { code, out, err } = await processes.run(
+      ...words,
+      '--node',
+      started[0]!.http,
+      '--token',
+      token
+    )
     if (code !== 0) throw new Error(`halley ${words.join(' ')} ended with ${code}: ${out}${err}`)
   }
   return {

@@ -32,7 +32,8 @@ interface Board {
 
 const BACKUPS = { xor: 'xor/export.jsonl', ring: 'ring/backup' }
 
-const instance = <Shown>(client: Client, name: string, id: string) => client.object<Instance<Shown>>(name, id)
+const instance = <Shown>(client: Client, name: string, id: string) =>
+  client.object<Instance<Shown>>(name, id)
 
 // Both clusters mostly wait for a lease, so they do that together.
 describe('the clusters of be430ab1', { concurrency: true }, () => {
@@ -63,7 +64,10 @@ describe('the clusters of be430ab1', { concurrency: true }, () => {
 
       await t.test('finishes its migration, and meets each row once', async () => {
         const orders = instance(client, 'orders', 'shop')
-        await eventually(async () => assert.equal(await orders.sum(), expected.migration), PENDING_MS)
+        await eventually(
+          async () => assert.equal(await orders.sum(), expected.migration),
+          PENDING_MS
+        )
       })
 
       await t.test('lets each connection of its room leave once', async () => {
@@ -130,7 +134,9 @@ test('the journals that be430ab1 has printed replay', async (t) => {
       '--journal',
       `xor/journals/${id}.json`
     ]
-    const out = await new Program(process.execPath, [LAUNCHER, ...words], { cwd: folder }).succeeds()
+    const out = await new Program(process.execPath, [LAUNCHER, ...words], {
+      cwd: folder
+    }).succeeds()
     assert.match(out, /repeats the 8 steps/)
   }
 })
@@ -143,13 +149,19 @@ async function checkData(t: TestContext, cluster: Cluster): Promise<void> {
     for (const [key, value] of Object.entries(expected.values))
       for (const store of [client, client.ordered])
         assert.deepEqual((await eventually(() => store.get(key))).value, value, key)
-    assert.deepEqual(await eventually(() => instance(client, 'likes', 'one').show()), expected.likes)
+    assert.deepEqual(
+      await eventually(() => instance(client, 'likes', 'one').show()),
+      expected.likes
+    )
   })
 
   await t.test('has its instances, rows and indexes', () => checkLots(cluster))
 
   await t.test('builds a cache from its rows', async () => {
-    assert.equal(await instance(client, 'words', 'book').count(expected.words.word), expected.words.count)
+    assert.equal(
+      await instance(client, 'words', 'book').count(expected.words.word),
+      expected.words.count
+    )
   })
 
   await t.test('has its Yjs document', async () => {
@@ -164,7 +176,16 @@ async function checkData(t: TestContext, cluster: Cluster): Promise<void> {
   })
 
   await t.test('has the status of the runs that have ended or still wait', async () => {
-    for (const id of ['done', 'cancelled', 'failed', 'failed-too', 'signal', 'old', 'child', 'far']) {
+    for (const id of [
+      'done',
+      'cancelled',
+      'failed',
+      'failed-too',
+      'signal',
+      'old',
+      'child',
+      'far'
+    ]) {
       const status = await client.workflow('journey', id).status()
       // The archive lists only some of its fields.
       assert.deepEqual(status, { ...status, ...expected.runs[id]!.status }, id)
@@ -212,7 +233,8 @@ async function checkPending(t: TestContext, cluster: Cluster): Promise<void> {
   await t.test('repeats the request that had no response, with its key', async () => {
     await completes(cluster, 'fetch', { at: '/slow' })
     assert.notEqual(requestsTo('/slow').length, 0)
-    for (const request of requestsTo('/slow')) assert.deepEqual(request, expected.runs.fetch?.request)
+    for (const request of requestsTo('/slow'))
+      assert.deepEqual(request, expected.runs.fetch?.request)
   })
 
   await t.test('cancels a sleeping run, which still cleans up', async () => {
@@ -234,9 +256,14 @@ async function checkPending(t: TestContext, cluster: Cluster): Promise<void> {
 
   await t.test('has kept its failed webhook, and resends it with its key', async () => {
     assert.deepEqual(requestsTo('/charges'), [])
-    await eventually(() => ask('/v1/sends/failed/resend', { method: 'POST', body: '{"to": "shop"}' }))
+    await eventually(() =>
+      ask('/v1/sends/failed/resend', { method: 'POST', body: '{"to": "shop"}' })
+    )
     await eventually(async () =>
-      assert.equal((await instance<Till>(client, 'till', 'buyer').show()).answers.at(-1), 'charge 200 resent')
+      assert.equal(
+        (await instance<Till>(client, 'till', 'buyer').show()).answers.at(-1),
+        'charge 200 resent'
+      )
     )
     assert.notEqual(requestsTo('/charges').length, 0)
     for (const request of requestsTo('/charges')) assert.deepEqual(request, expected.failedWebhook)
@@ -271,7 +298,11 @@ async function completes(
 }
 
 /** Each call of the run has taken effect once, with the id that the run had drawn. */
-async function hasNotes({ client, expected }: Cluster, id: string, words: readonly string[]): Promise<void> {
+async function hasNotes(
+  { client, expected }: Cluster,
+  id: string,
+  words: readonly string[]
+): Promise<void> {
   const { drawn } = expected.runs[id]!.status.progress as { drawn: { id: string } }
   const { notes } = await instance<Till>(client, 'till', id).show()
   assert.deepEqual(

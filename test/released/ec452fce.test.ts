@@ -7,7 +7,10 @@ import { isDeepStrictEqual } from 'node:util'
 import type { RunStatus } from '@halley/client'
 import { readResults } from 'halley-dht/lab'
 import { rawClient } from '../../packages/applications/bittorrent/test/mainline/clients.ts'
-import { announcePath, httpGet } from '../../packages/applications/bittorrent/test/tracker/client.ts'
+import {
+  announcePath,
+  httpGet
+} from '../../packages/applications/bittorrent/test/tracker/client.ts'
 import { classCode } from '../support/class-code.ts'
 import { eventually } from '../support/wait.ts'
 import { PENDING_MS, startShifted, unpack } from './archive.ts'
@@ -31,8 +34,11 @@ interface Open {
 
 type Tracker = Record<'keys' | 'revoked' | 'missing' | 'deferred', readonly string[]>
 
-const open = <Expected>(t: TestContext, name: string, first?: string[]): Promise<Stored<Expected>> =>
-  openStored(t, 'ec452fce', name, ['payout'], first)
+const open = <Expected>(
+  t: TestContext,
+  name: string,
+  first?: string[]
+): Promise<Stored<Expected>> => openStored(t, 'ec452fce', name, ['payout'], first)
 
 describe('the networks of ec452fce', { concurrency: true }, () => {
   test('private', async (t) => {
@@ -41,7 +47,9 @@ describe('the networks of ec452fce', { concurrency: true }, () => {
     await t.test('continues its runs', () => checkRuns(network))
     await t.test('lists its failed cleanups, and resumes them', () => checkFailedCleanups(network))
     await t.test('has the peers that its tracker object keeps', async () => {
-      const offered = await eventually(() => portsOffered(network.expected.keeper, '', 'kept', 7005))
+      const offered = await eventually(() =>
+        portsOffered(network.expected.keeper, '', 'kept', 7005)
+      )
       assert.deepEqual(offered, [7001, 7003])
     })
     await t.test('undoes an import', () => checkUndo(network))
@@ -62,11 +70,15 @@ describe('the networks of ec452fce', { concurrency: true }, () => {
     const network = await open<Tracker>(t, 'tracker', ['node-1'])
     await t.test('serves its saved lists without the other gateway', () => checkSavedLists(network))
     await network.start('node-2')
-    await t.test('has its swarm with a round trip, and the deferred peers', (t) => checkSwarms(t, network))
+    await t.test('has its swarm with a round trip, and the deferred peers', (t) =>
+      checkSwarms(t, network)
+    )
   })
 
   test('lone', async (t) => {
-    const { client, servingGroups, expected } = await open<{ groups: number }>(t, 'lone', ['node-1'])
+    const { client, servingGroups, expected } = await open<{ groups: number }>(t, 'lone', [
+      'node-1'
+    ])
     assert.equal(await servingGroups(), expected.groups)
     assert.equal((await client.ordered.get('first')).value, 1)
   })
@@ -118,7 +130,9 @@ async function checkRuns(network: Stored<Private>): Promise<void> {
 
 async function checkFailedCleanups(network: Stored<Private>): Promise<void> {
   const { ask, deploy, expected, folder } = network
-  const { runs } = await ask<{ runs: { id: string }[] }>('/v1/workflows/payout?state=cleanup-failed')
+  const { runs } = await ask<{ runs: { id: string }[] }>(
+    '/v1/workflows/payout?state=cleanup-failed'
+  )
   assert.deepEqual(runs.map(({ id }) => id).sort(), ['down', 'typo'])
 
   const source: string = readJson(folder, 'expected.json').sources['payout.ts']
@@ -163,7 +177,12 @@ const portsOf = (peers: Buffer): number[] =>
   Array.from({ length: peers.length / 6 }, (_, at) => peers.readUInt16BE(6 * at + 4)).sort()
 
 /** @throws Error with the tracker's reason for a refusal */
-async function portsOffered(tracker: string, key: string, torrent: string, port: number): Promise<number[]> {
+async function portsOffered(
+  tracker: string,
+  key: string,
+  torrent: string,
+  port: number
+): Promise<number[]> {
   const path = announcePath(hashOf(torrent), port, '&left=1&compact=1')
   const { answer } = await httpGet(tracker, `${key && `/${key}`}${path}`)
   const bytesOf = (name: string) => Buffer.from(answer.get(name) as Uint8Array)
@@ -183,7 +202,8 @@ async function checkSavedLists(network: Stored<Tracker>): Promise<void> {
     )
     assert.deepEqual(await portsOffered(tracker, expected.keys[0]!, 'new', 7002), [7001])
   })
-  for (const key of expected.keys) assert.deepEqual(await portsOffered(tracker, key, 'new', 7002), [7001])
+  for (const key of expected.keys)
+    assert.deepEqual(await portsOffered(tracker, key, 'new', 7002), [7001])
   for (const key of expected.revoked)
     await assert.rejects(portsOffered(tracker, key, 'new', 7002), /key|not available/)
   await assert.rejects(portsOffered(tracker, expected.keys[0]!, 'banned', 7001), /torrent/)

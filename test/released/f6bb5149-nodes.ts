@@ -8,7 +8,10 @@ import { openStored, type Stored } from './stored-network.ts'
 interface Common {
   readonly groups: number
   readonly openAt: number
-  readonly users: Record<string, { readonly email: string; readonly team: string; readonly rank: number }>
+  readonly users: Record<
+    string,
+    { readonly email: string; readonly team: string; readonly rank: number }
+  >
   readonly pages: {
     readonly args: readonly Value[]
     readonly first: { readonly ids: readonly string[]; readonly next: string }

@@ -41,7 +41,8 @@ export function checkRuns(t: TestContext, network: Network<'private'>): Promise<
   return Object.entries(network.expected.runs).map(([key, { status }]) => {
     const [name, id] = key.split('/') as [string, string]
     const run = network.client.workflow(name, id)
-    if (status.endedAt !== undefined) return t.test(`has the end of ${key}`, () => hasStatus(run, status))
+    if (status.endedAt !== undefined)
+      return t.test(`has the end of ${key}`, () => hasStatus(run, status))
     if (name === 'trip') return t.test(`completes ${key}`, () => completes(network, id))
     return t.test(`cleans up ${key}`, () => cleansUp(network, name, id))
   })

@@ -41,7 +41,10 @@ describe('the networks of f6bb5149', { concurrency: true }, () => {
     ])
   })
 
-  test("a new network takes that release's bundles, and serves the steps of its workflow", checkBundles)
+  test(
+    "a new network takes that release's bundles, and serves the steps of its workflow",
+    checkBundles
+  )
 })
 
 /** What both networks have. */
@@ -124,7 +127,14 @@ async function checkDefaultTimer({ ask, client }: Network): Promise<void> {
   await hasOnly('own')
 }
 
-async function checkSends({ expected, ask, client, show, upgrade, requestsTo }: Network): Promise<void> {
+async function checkSends({
+  expected,
+  ask,
+  client,
+  show,
+  upgrade,
+  requestsTo
+}: Network): Promise<void> {
   const haveNotes = async (...ids: string[]) => {
     for (const id of ids)
       await eventually(

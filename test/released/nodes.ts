@@ -42,7 +42,10 @@ export function startStored(
   const listens = further.flatMap((address: string) => ['--listen', address])
   // The nodes remember each other at these ports, which another test or an outgoing connection may have for a while.
   const start = () =>
-    processes.start(name, [], ['--config', config, '--moved', ...listens, ...flags], { listen, within })
+    processes.start(name, [], ['--config', config, '--moved', ...listens, ...flags], {
+      listen,
+      within
+    })
   return until(() => start().catch(unlessPortInUse), `${settings.listen} to be free`, PENDING_MS)
 }
 
@@ -103,7 +106,10 @@ interface Inspected {
 }
 
 /** Returns the versions of an always-writable object, and throws unless all homes have the same ones. */
-export async function settled({ ask }: Pick<Connection, 'ask'>, key: string): Promise<Inspected['versions']> {
+export async function settled(
+  { ask }: Pick<Connection, 'ask'>,
+  key: string
+): Promise<Inspected['versions']> {
   const path = `/v1/objects/${encodeURIComponent(key)}/inspect`
   const { versions, replicas, quorum } = await ask<Inspected>(path)
   const wanted = versions.map(({ version }) => version).sort()
@@ -121,8 +127,22 @@ export async function startEmpty(t: TestContext, shiftMs: number, further: reado
 }
 
 /** Restores a backup or an export in a cluster of one empty node. */
-export async function restoreInEmpty(t: TestContext, shiftMs: number, path: string, ...further: string[]) {
+export async function restoreInEmpty(
+  t: TestContext,
+  shiftMs: number,
+  path: string,
+  ...further: string[]
+) {
   const node = await startEmpty(t, shiftMs, further)
-  await startShifted(t, shiftMs, LAUNCHER, 'restore', path, '--no-save', '--node', node.http).succeeds()
+  await startShifted(
+    t,
+    shiftMs,
+    LAUNCHER,
+    'restore',
+    path,
+    '--no-save',
+    '--node',
+    node.http
+  ).succeeds()
   return { ...connect(t, [node]), nodes: [node] }
 }

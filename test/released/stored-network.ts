@@ -9,7 +9,9 @@ import { eventually } from '../support/wait.ts'
 import { unpack, withShiftedClock } from './archive.ts'
 import { connect, NODES, type Received, readJson, startShop, startStored } from './nodes.ts'
 
-export type Stored<Expected> = Awaited<ReturnType<typeof openStored<Expected & { readonly openAt: number }>>>
+export type Stored<Expected> = Awaited<
+  ReturnType<typeof openStored<Expected & { readonly openAt: number }>>
+>
 
 /**
  * Unpacks the archive, and starts the `first` nodes a few minutes after they have ended, by their clocks.
@@ -41,7 +43,11 @@ export async function openStored<Expected extends { readonly openAt: number }>(
         'halley-owner': proveOwner(text('open/owner.pem'), Date.now() + shiftMs)
       }
       const headers = { 'content-type': 'text/javascript', ...proof }
-      return connection.ask<{ owner?: string }>(`/v1/classes/${className}`, { method: 'PUT', headers, body })
+      return connection.ask<{ owner?: string }>(`/v1/classes/${className}`, {
+        method: 'PUT',
+        headers,
+        body
+      })
     })
   /** Compiles edition 3 of a class with today's compiler, and deploys it. @param more further source */
   const upgrade = async (className: string, more = '') =>
@@ -51,7 +57,9 @@ export async function openStored<Expected extends { readonly openAt: number }>(
     connection.client.object<{ show(): Shown }>(className, id).show()
   /** The requests that the destination has received at this path. */
   const requestsTo = (wanted: unknown): Received[] =>
-    received.filter(({ path }) => path === wanted).map(({ path, key, body }) => ({ path, key, body }))
+    received
+      .filter(({ path }) => path === wanted)
+      .map(({ path, key, body }) => ({ path, key, body }))
   return {
     ...connection,
     processes,

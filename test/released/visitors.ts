@@ -8,7 +8,10 @@ import { eventually } from '../support/wait.ts'
 type Visitor = Awaited<ReturnType<typeof createNode>>
 
 export async function visit(address: string, name: string): Promise<Visitor> {
-  const privateKey = await generateKeyPairFromSeed('Ed25519', createHash('sha256').update(name).digest())
+  const privateKey = await generateKeyPairFromSeed(
+    'Ed25519',
+    createHash('sha256').update(name).digest()
+  )
   return createNode({
     privateKey,
     bootstrap: [address],

@@ -59,7 +59,10 @@ function replay({ declarations }: Recording): void {
 }
 
 /** @param prepare changes the arguments of a call that is recorded */
-function recorded(declare: Declare, prepare = (words: unknown[], _parent: Recording) => words): Declare {
+function recorded(
+  declare: Declare,
+  prepare = (words: unknown[], _parent: Recording) => words
+): Declare {
   return (...words) => {
     const call = fromPlaceOfCaller(declare)
     const parent = current()
@@ -76,7 +79,10 @@ function fromPlaceOfCaller(declare: Declare): (words: unknown[]) => unknown {
   const { scriptName = '', lineNumber = 1 } = caller ?? {}
   const filename = scriptName.startsWith('file:') ? fileURLToPath(scriptName) : scriptName
   const place = { filename, lineOffset: lineNumber - 1 }
-  return compileFunction('return declare(...words)', ['declare', 'words'], place).bind(undefined, declare)
+  return compileFunction('return declare(...words)', ['declare', 'words'], place).bind(
+    undefined,
+    declare
+  )
 }
 
 /** Runs the function of a suite at once, as Node would, and replaces it by the replay of its declarations. */

@@ -6,7 +6,8 @@ import { before, describe, recordFile } from './declarations.ts'
 const DECLARATIONS = import.meta.resolve('./declarations.ts')
 
 registerHooks({
-  resolve: (specifier, context, next) => next(specifier === 'node:test' ? DECLARATIONS : specifier, context)
+  resolve: (specifier, context, next) =>
+    next(specifier === 'node:test' ? DECLARATIONS : specifier, context)
 })
 
 /**

@@ -6,7 +6,11 @@ import { constants, setPriority } from 'node:os'
 
 const ON_WINDOWS = process.platform === 'win32'
 
-export function startGroup(program: string, words: readonly string[], options: SpawnOptions): ChildProcess {
+export function startGroup(
+  program: string,
+  words: readonly string[],
+  options: SpawnOptions
+): ChildProcess {
   return spawn(program, words, { ...options, detached: !ON_WINDOWS, windowsHide: true })
 }
 
@@ -25,7 +29,10 @@ export function giveWay({ pid }: ChildProcess): void {
 }
 
 /** Ends all processes of the group that are left, also if the first one has ended already. */
-export function endGroup({ pid }: Pick<ChildProcess, 'pid'>, signal: NodeJS.Signals = 'SIGKILL'): void {
+export function endGroup(
+  { pid }: Pick<ChildProcess, 'pid'>,
+  signal: NodeJS.Signals = 'SIGKILL'
+): void {
   if (pid === undefined) return
   if (ON_WINDOWS) {
     spawnSync('taskkill', ['/pid', String(pid), '/t', '/f'], { stdio: 'ignore' })

@@ -91,7 +91,14 @@ export function jobOfFiles(
   ])
   return {
     name: files.length === 1 ? `${files[0]}` : `${files[0]} and ${files.length - 1} more`,
-    command: ['node', `--test-timeout=${TEST_MS}`, ...selection, ...reporters, TEST_PROCESS, ...files],
+    command: [
+      'node',
+      `--test-timeout=${TEST_MS}`,
+      ...selection,
+      ...reporters,
+      TEST_PROCESS,
+      ...files
+    ],
     minutes: SILENCE_S / 60,
     files
   }
@@ -129,7 +136,8 @@ export async function runJob(
   const ending = () => output().trimEnd().split('\n').slice(-END_LINES).join('\n')
   if (fault !== undefined) fail(job.files ? fault : `${fault}\n${ending()}`)
   else if (job.files && !isFinished) fail(`ended with ${exit} before its last test\n${ending()}`)
-  else if (exit !== 'exit code 0' && result.failures.length === 0) fail(`ended with ${exit}\n${ending()}`)
+  else if (exit !== 'exit code 0' && result.failures.length === 0)
+    fail(`ended with ${exit}\n${ending()}`)
   else if (!job.files) result.passed++
   if (!job.files) result.costs.push(cost)
   return result
@@ -140,7 +148,15 @@ let chargedSeconds = 0
 
 /** Runs the process group. A `fault` says why it had to be ended. */
 async function supervise(
-  { name, command: [program = '', ...words], env, minutes, files, isFiller, startSeconds = START_S }: Job,
+  {
+    name,
+    command: [program = '', ...words],
+    env,
+    minutes,
+    files,
+    isFiller,
+    startSeconds = START_S
+  }: Job,
   log: string,
   signal: AbortSignal,
   observer: Observer,
@@ -153,14 +169,18 @@ async function supervise(
   })
   observer.onStart?.(child)
   if (isFiller) giveWay(child)
-  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (bytes) => appendFileSync(log, bytes))
+  for (const stream of [child.stdout, child.stderr])
+    stream?.on('data', (bytes) => appendFileSync(log, bytes))
 
   const { promise: over, resolve: end } = Promise.withResolvers<string | undefined>()
   let running: readonly string[] = []
-  const where = () => (running.length === 0 ? 'outside of a test' : `in the test "${running.join('" > "')}"`)
+  const where = () =>
+    running.length === 0 ? 'outside of a test' : `in the test "${running.join('" > "')}"`
   const limit = setTimeout(() => {
     end(
-      files ? `was ended after ${minutes * 60} s of silence ${where()}` : `was ended after ${minutes} minutes`
+      files
+        ? `was ended after ${minutes * 60} s of silence ${where()}`
+        : `was ended after ${minutes} minutes`
     )
   }, minutes * 60_000)
   const interrupt = () => end(files ? `was interrupted ${where()}` : 'was interrupted')
@@ -169,7 +189,9 @@ async function supervise(
   const expectStart = (obstacle: string) => {
     liftStartLimit()
     liftStartLimit = limitStart(child.pid as number, startSeconds, (what) =>
-      end(`could not start its tests on Node ${process.versions.node}: ${obstacle}. The process has ${what}.`)
+      end(
+        `could not start its tests on Node ${process.versions.node}: ${obstacle}. The process has ${what}.`
+      )
     )
   }
   if (files) {
@@ -180,7 +202,8 @@ async function supervise(
       if (news.starting) expectStart(news.starting)
       if (news.started) liftStartLimit()
       running = news.running ?? running
-      if (news.open) end(`continued after its last test. What it left open: ${news.open.join(', ')}`)
+      if (news.open)
+        end(`continued after its last test. What it left open: ${news.open.join(', ')}`)
       onNews(news)
       if (news.failed) observer.onFailure?.()
     })
@@ -193,7 +216,10 @@ async function supervise(
     exit = killedBy ?? `exit code ${code}`
     cpuSeconds = (cpuSecondsOfChildren() ?? 0) - chargedSeconds
     chargedSeconds += cpuSeconds
-    setTimeout(() => end('has ended, but a process that it started holds its output'), GRACE_MS).unref()
+    setTimeout(
+      () => end('has ended, but a process that it started holds its output'),
+      GRACE_MS
+    ).unref()
   })
   child.once('close', () => end(undefined))
 

@@ -36,7 +36,9 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
       tell({ failed: { where, message: (thrown ?? error).message } })
     } else if (data.skip || data.todo) {
       const reason = data.skip || data.todo
-      tell({ skipped: { where, reason: typeof reason === 'string' ? reason : 'no reason is given' } })
+      tell({
+        skipped: { where, reason: typeof reason === 'string' ? reason : 'no reason is given' }
+      })
     } else if (isOfRunner || data.details.type === 'suite') continue
     else tell({ passed: true })
     empty.delete(current)

@@ -42,7 +42,8 @@ describe('the runner', { concurrency: true }, () => {
     blocked: `was ended after ${SECONDS} s of silence in the test "blocks its thread"`,
     'never-settles': `was ended after ${SECONDS} s of silence in the test "waits for what never comes" > "deep inside"`,
     'held-output': 'has ended, but a process that it started holds its output',
-    'left-open': 'the fault itself[^]*continued after its last test. What it left open: .*TCPServerWrap',
+    'left-open':
+      'the fault itself[^]*continued after its last test. What it left open: .*TCPServerWrap',
     'early-exit': 'ended with exit code 0 before its last test',
     'late-error': 'ended with exit code 1[^]*too late',
     'failing-hook': 'outside of its tests\\s+cannot clean up',
@@ -85,7 +86,8 @@ describe('the runner', { concurrency: true }, () => {
     })
 
   it('gives up if node:test never starts a test', ON_LINUX, async (t) => {
-    const NODE_OPTIONS = '--import=data:text/javascript,await(new(Promise)(()=>setInterval(()=>{},1e3)))'
+    const NODE_OPTIONS =
+      '--import=data:text/javascript,await(new(Promise)(()=>setInterval(()=>{},1e3)))'
     const { failures } = await starting(t, ['tagged'], { NODE_OPTIONS })
     assert.match(
       `${failures[0]?.message}`,
@@ -111,7 +113,10 @@ describe('the runner', { concurrency: true }, () => {
     for (const { out } of [own, ci])
       assert.match(out, /^not run, because this machine has no such feature: /m)
     assert.match(own.out, /^not run, because the program is not installed: .* needs a program$/m)
-    assert.match(ci.out, /^FAILED .* needs a program\n.*did not run.*the program is not installed$/m)
+    assert.match(
+      ci.out,
+      /^FAILED .* needs a program\n.*did not run.*the program is not installed$/m
+    )
     assert.deepEqual([own.code, ci.code], [0, 1])
   })
 
@@ -120,7 +125,9 @@ describe('the runner', { concurrency: true }, () => {
       console.log('begun')
       require('node:child_process').spawn(process.execPath, ['-e', 'setTimeout(() => {}, 600_000)'], { stdio: 'inherit' })`
     const { failures } = await step(t, script, { minutes: SECONDS / 60 })
-    assert.deepEqual(failures, [{ where: 'step', message: `was ended after ${SECONDS / 60} minutes\nbegun` }])
+    assert.deepEqual(failures, [
+      { where: 'step', message: `was ended after ${SECONDS / 60} minutes\nbegun` }
+    ])
   })
 
   it('passes a step only with exit code 0', async (t) => {
@@ -154,7 +161,8 @@ describe('the runner', { concurrency: true }, () => {
 })
 
 describe('the tiers', () => {
-  const filesOf = (tier: (typeof TIERS)[number]) => jobsOfTier(tier).flatMap(({ files = [] }) => files)
+  const filesOf = (tier: (typeof TIERS)[number]) =>
+    jobsOfTier(tier).flatMap(({ files = [] }) => files)
 
   it('have every test file', () => {
     // The tests of the templates belong to the projects that `halley init` makes.
@@ -186,7 +194,8 @@ describe('the tiers', () => {
 
   it('keep files that mock timers apart from other files', () => {
     const jobs = jobsOfTier('long').map(({ files = [] }) => files.join())
-    const together = (...names: string[]) => jobs.some((files) => names.every((name) => files.includes(name)))
+    const together = (...names: string[]) =>
+      jobs.some((files) => names.every((name) => files.includes(name)))
     assert.equal(together('bittorrent/test/counts', 'pkarr/relay'), true)
     assert.equal(together('bittorrent/test/dht-swarms', 'pkarr/relay'), false)
     // This one mocks them through a helper.
@@ -208,7 +217,8 @@ describe('the workflows', () => {
     const lines = globSync('.github/workflows/*.yml').flatMap((file) => [
       ...readFileSync(file, 'utf8').matchAll(/^ +- (quick|long|release)(?: --shard (\S+))?$/gm)
     ])
-    const namesOf = (jobs: readonly Job[]) => jobs.flatMap(({ name, files = [name] }) => files).sort()
+    const namesOf = (jobs: readonly Job[]) =>
+      jobs.flatMap(({ name, files = [name] }) => files).sort()
     for (const tier of TIERS) {
       const all = stepsAndTests(tier)
       const own = lines.filter(([, name]) => name === tier)

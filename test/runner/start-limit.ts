@@ -11,7 +11,11 @@ const SAMPLE_MS = 500
 const COMPUTING_FACTOR = 6
 
 /** Calls `onExceeded` with what the process has done instead. Returns a function that lifts the limit. */
-export function limitStart(pid: number, seconds: number, onExceeded: (what: string) => void): () => void {
+export function limitStart(
+  pid: number,
+  seconds: number,
+  onExceeded: (what: string) => void
+): () => void {
   const longest = COMPUTING_FACTOR * seconds
   if (process.platform !== 'linux') {
     const timer = setTimeout(onExceeded, longest * 1_000, `taken ${longest} s`)
@@ -21,7 +25,10 @@ export function limitStart(pid: number, seconds: number, onExceeded: (what: stri
   let cpuAtFirst: number | undefined
   const timer = setInterval(() => {
     const family = familyOf(pid)
-    const cpu = family.reduce((sum, { ownSeconds, childSeconds }) => sum + ownSeconds + childSeconds, 0)
+    const cpu = family.reduce(
+      (sum, { ownSeconds, childSeconds }) => sum + ownSeconds + childSeconds,
+      0
+    )
     cpuAtFirst ??= cpu
     if (!family.some(isActive)) waitedMs += SAMPLE_MS
     if (waitedMs >= seconds * 1_000) onExceeded(`been idle for ${seconds} s`)
@@ -54,7 +61,9 @@ function unlessEnded<T>(read: () => T[]): T[] {
   try {
     return read()
   } catch (error) {
-    if (['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? ''))
+    if (
+      ['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '')
+    )
       return []
     throw error
   }

@@ -23,7 +23,9 @@ export function summarize(all: readonly Result[], run: Run): { text: string; has
   const failures = results.flatMap(({ failures, log }) =>
     failures.map(({ where, message }) => ({
       where,
-      message: [...message.trimEnd().split('\n').slice(0, MESSAGE_LINES), `output: ${log}`].join('\n')
+      message: [...message.trimEnd().split('\n').slice(0, MESSAGE_LINES), `output: ${log}`].join(
+        '\n'
+      )
     }))
   )
   const skips = results.flatMap(({ skips }) => skips)
@@ -48,12 +50,16 @@ function withSkipsAsFailures(result: Result): Result {
   const skips = result.skips.filter(({ reason }) => reason.startsWith(BEYOND_THE_MACHINE))
   const missed = result.skips
     .filter((skip) => !skips.includes(skip))
-    .map(({ where, reason }) => ({ where, message: `did not run, which CI does not allow: ${reason}` }))
+    .map(({ where, reason }) => ({
+      where,
+      message: `did not run, which CI does not allow: ${reason}`
+    }))
   return { ...result, skips, failures: [...result.failures, ...missed] }
 }
 
 function failuresOfRun(results: readonly Result[], { notRun }: Run): Failure[] {
-  if (notRun > 0) return [{ where: 'the run', message: `was interrupted before ${notRun} of its jobs` }]
+  if (notRun > 0)
+    return [{ where: 'the run', message: `was interrupted before ${notRun} of its jobs` }]
   if (results.every(({ passed, failures }) => passed + failures.length === 0))
     return [{ where: 'the run', message: 'checked nothing' }]
   return []
@@ -61,7 +67,9 @@ function failuresOfRun(results: readonly Result[], { notRun }: Run): Failure[] {
 
 /** A line for each kind of step, which names its parts, and a line for all test files. */
 function partsOf(results: readonly Result[]): string[] {
-  const parts = Map.groupBy(results, ({ job }) => (job.files ? 'tests' : `${job.name.split(' ')[0]}`))
+  const parts = Map.groupBy(results, ({ job }) =>
+    job.files ? 'tests' : `${job.name.split(' ')[0]}`
+  )
   return [...parts]
     .sort(([a], [b]) => a.localeCompare(b))
     .map(([name, all]) => {
@@ -76,7 +84,9 @@ function partsOf(results: readonly Result[]): string[] {
 
 /** A table, in which the most expensive checks come last. */
 export function costsOf(results: readonly Result[]): string {
-  const costs = results.flatMap((result) => result.costs).sort((a, b) => a.cpuSeconds - b.cpuSeconds)
+  const costs = results
+    .flatMap((result) => result.costs)
+    .sort((a, b) => a.cpuSeconds - b.cpuSeconds)
   const row = ({ cpuSeconds, wallSeconds, name }: Cost) =>
     `${cpuSeconds.toFixed(1).padStart(7)}${wallSeconds.toFixed(1).padStart(8)}  ${name}`
   return ['  CPU s  wall s', ...costs.map(row)].join('\n')

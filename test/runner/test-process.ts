@@ -41,8 +41,18 @@ function tellCosts(): (next: string) => void {
   const turnTo = (file: string): void => {
     if (file === since.file) return
     const { user, system } = process.cpuUsage()
-    const now = { file, wall: process.uptime(), cpu: (user + system) / 1e6 + (cpuSecondsOfChildren() ?? 0) }
-    tell({ cost: { name: since.file, wallSeconds: now.wall - since.wall, cpuSeconds: now.cpu - since.cpu } })
+    const now = {
+      file,
+      wall: process.uptime(),
+      cpu: (user + system) / 1e6 + (cpuSecondsOfChildren() ?? 0)
+    }
+    tell({
+      cost: {
+        name: since.file,
+        wallSeconds: now.wall - since.wall,
+        cpuSeconds: now.cpu - since.cpu
+      }
+    })
     since = now
   }
   process.once('exit', () => turnTo(''))

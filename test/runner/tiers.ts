@@ -19,7 +19,10 @@ const REAL =
 const MOCKS_TIMERS = /\bmock\.timers\.enable\(/
 
 /** Files that start processes and are quick all the same, so that the quick tier touches every part of the product, and the runner. */
-const SMOKE: readonly string[] = ['packages/tools/cli/test/demo.test.ts', 'test/runner/test-process.test.ts']
+const SMOKE: readonly string[] = [
+  'packages/tools/cli/test/demo.test.ts',
+  'test/runner/test-process.test.ts'
+]
 
 /** Files that are long although their sources do not show it: they compute for seconds, or let the product open sockets. */
 const SLOW: readonly string[] = [
@@ -88,7 +91,8 @@ const TAGGED = /\[release\]['"`]|\bforReleaseIf\(/
 const SIMULATED =
   '{packages/measuring/testing/test/**,packages/applications/servers/test/*/simulated.test.ts,examples/*/{simulated,trackerless,cart}.test.ts,test/{comet,differential,merges,queries}/**}'
 
-const CORES = 'packages/*/{cores,model,membership,objects,order,request-path,replication,simulator}/test/**'
+const CORES =
+  'packages/*/{cores,model,membership,objects,order,request-path,replication,simulator}/test/**'
 
 /** The files of each pattern share processes, because loading and warming up their common code takes longer than most tests. */
 const TOGETHER: Readonly<Record<'quick' | 'long', readonly string[]>> = {
@@ -136,8 +140,11 @@ export function jobsOfTier(tier: Tier): Job[] {
   }
   const all = [...find([ALL])].sort()
   const own = all.filter((file) => tierOf(file) === tier)
-  if (tier !== 'release') return inProcesses(own, tier).map((files) => jobOfFiles(files, 'untagged'))
-  const tagged = all.filter((file) => !own.includes(file) && TAGGED.test(readFileSync(file, 'utf8')))
+  if (tier !== 'release')
+    return inProcesses(own, tier).map((files) => jobOfFiles(files, 'untagged'))
+  const tagged = all.filter(
+    (file) => !own.includes(file) && TAGGED.test(readFileSync(file, 'utf8'))
+  )
   return [
     ...own.map((file) => jobOfFiles([file])),
     ...inProcesses(tagged, 'long').map((files) => jobOfFiles(files, 'tagged'))
@@ -156,7 +163,8 @@ export function testsOfChanges(): string[] {
 export function processOf(file: string): string {
   const matches = (pattern: string) => matchesGlob(file, pattern)
   if (ALONE.some(matches)) return file
-  const group = TOGETHER.long.find(matches) ?? (SLOW.some(matches) || uses(REAL, file) ? file : 'quick')
+  const group =
+    TOGETHER.long.find(matches) ?? (SLOW.some(matches) || uses(REAL, file) ? file : 'quick')
   return `${group} ${uses(MOCKS_TIMERS, file)}`
 }
 

@@ -45,7 +45,10 @@ export default class Board extends Room<Events, Cursor> {
 
   ping(value: unknown, repeats = 1) {
     const ping = { from: this.room.connection?.id ?? '', user: comet.caller.user ?? null }
-    this.room.broadcast('ping', { ...ping, value: repeats === 1 ? value : String(value).repeat(repeats) })
+    this.room.broadcast('ping', {
+      ...ping,
+      value: repeats === 1 ? value : String(value).repeat(repeats)
+    })
   }
 
   flood(events: number) {

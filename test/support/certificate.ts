@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { temporaryFolder } from './folder.ts'
 
-export const NO_OPENSSL = spawnSync('openssl', ['version']).status === 0 ? false : 'openssl is not installed'
+export const NO_OPENSSL =
+  spawnSync('openssl', ['version']).status === 0 ? false : 'openssl is not installed'
 
 export const EC = ['ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1']
 

@@ -69,7 +69,8 @@ export class Cluster {
       handle: (node, asked, yielded) =>
         yielded({ ...UNCHANGED, ...handlers?.(asked as Invocation, node) } as Outcome),
       onEvent: (event) => {
-        if (event.type === 'sent') this.traffic.push(`${event.node}>${event.to} ${event.message.type}`)
+        if (event.type === 'sent')
+          this.traffic.push(`${event.node}>${event.to} ${event.message.type}`)
         if (event.type !== 'answered') return
         assert.ok(!this.#responses.has(event.call), 'a request is answered once')
         this.#responses.set(event.call, event.response)
@@ -224,7 +225,10 @@ export class Cluster {
   get open(): number {
     return [...this.#world.hosts.values()]
       .flatMap(({ load }) => load ?? [])
-      .reduce((sum, load) => sum + load.reads + load.writes + load.routes + load.questions + load.turns, 0)
+      .reduce(
+        (sum, load) => sum + load.reads + load.writes + load.routes + load.questions + load.turns,
+        0
+      )
   }
 
   #build({ self, boot, secret, options }: NodeInit): NodeLike {
@@ -237,7 +241,11 @@ export class Cluster {
         const effects = node.step(input, now, wall)
         for (const effect of effects)
           if (effect.type === 'placement.find')
-            this.feed(self, { type: 'placement.found', key: effect.key, list: this.list }, this.lookupMs)
+            this.feed(
+              self,
+              { type: 'placement.found', key: effect.key, list: this.list },
+              this.lookupMs
+            )
         return effects.filter(({ type }) => type !== 'placement.find')
       },
       deadline: () => node.deadline(),

@@ -10,7 +10,14 @@
 // All routers but those of carriers give their homes the same private addresses, as consumer routers do.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { appendFileSync, existsSync, mkdtempSync, readlinkSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  existsSync,
+  mkdtempSync,
+  readlinkSync,
+  rmSync,
+  writeFileSync
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -52,7 +59,8 @@ interface Line {
 export const ip4 = (host: number): string => `12.${host}.0.2`
 /** No two hosts share a /32. */
 export const ip6 = (host: number): string => `2d00:${host}::2`
-export const publicIp = (version: IpVersion, host: number): string => (version === 4 ? ip4 : ip6)(host)
+export const publicIp = (version: IpVersion, host: number): string =>
+  (version === 4 ? ip4 : ip6)(host)
 
 const rangeOf = (version: IpVersion, host: number): string =>
   version === 4 ? `12.${host}.0.0/16` : `2d00:${host}::/32`
@@ -73,7 +81,8 @@ const SETTINGS = `for all in all default; do
     echo 0 > /proc/sys/net/ipv4/conf/$all/send_redirects
   done
   ip link set lo up`
-const FORWARD = 'echo 1 > /proc/sys/net/ipv4/ip_forward; echo 1 > /proc/sys/net/ipv6/conf/all/forwarding'
+const FORWARD =
+  'echo 1 > /proc/sys/net/ipv4/ip_forward; echo 1 > /proc/sys/net/ipv6/conf/all/forwarding'
 
 const OUTSIDE = 'HALLEY_INTERNET_OUTSIDE'
 const HOLDER = ['--net', 'sleep', 'infinity']
@@ -100,23 +109,32 @@ export function enterInternet(): number {
     )
     return 1
   }
-  const { status } = spawnSync('unshare', [...namespace, process.execPath, ...process.argv.slice(1)], {
-    env: { ...process.env, [OUTSIDE]: networkOf('self') },
-    stdio: 'inherit'
-  })
+  const { status } = spawnSync(
+    'unshare',
+    [...namespace, process.execPath, ...process.argv.slice(1)],
+    {
+      env: { ...process.env, [OUTSIDE]: networkOf('self') },
+      stdio: 'inherit'
+    }
+  )
   return status ?? 1
 }
 
 /** @throws Error unless this namespace is empty. It only reads. */
 function requireNoWayOut(): void {
   if (!isInside()) throw new Error('call enterInternet first')
-  const links: { ifname: string; link_type: string; flags: string[] }[] = JSON.parse(sh('ip -json link'))
+  const links: { ifname: string; link_type: string; flags: string[] }[] = JSON.parse(
+    sh('ip -json link')
+  )
   // Some kernels give each namespace an unused tunnel of each kind, which is down.
   const exits = links.filter(
-    ({ ifname, link_type, flags }) => ifname !== 'lo' && (link_type === 'ether' || flags.includes('UP'))
+    ({ ifname, link_type, flags }) =>
+      ifname !== 'lo' && (link_type === 'ether' || flags.includes('UP'))
   )
   if (exits.length > 0)
-    throw new Error(`nothing was sent, because ${exits.map(({ ifname }) => ifname).join(', ')} may lead out`)
+    throw new Error(
+      `nothing was sent, because ${exits.map(({ ifname }) => ifname).join(', ')} may lead out`
+    )
 }
 
 export class Internet {
@@ -154,7 +172,10 @@ export class Internet {
     name: string,
     kind: Router,
     host: number,
-    { carrier, versions = [4] }: { carrier?: Machine | undefined; versions?: readonly IpVersion[] } = {}
+    {
+      carrier,
+      versions = [4]
+    }: { carrier?: Machine | undefined; versions?: readonly IpVersion[] } = {}
   ): Promise<Machine> {
     return this.#router(await this.#machine(name, versions), kind, host, HOME, carrier)
   }
@@ -211,7 +232,10 @@ export class Internet {
       sh(`ip route replace ${rangeOf(version, host)} dev internet ${narrow}`)
       if (version === 6 && machine.lan !== undefined)
         sh(`ip route replace ${machine.lan[6]}/64 via ${ip6(host)} ${narrow}`)
-      this.run(machine, `ip route replace default via ${BACKBONE[version]} dev ${device} onlink ${narrow}`)
+      this.run(
+        machine,
+        `ip route replace default via ${BACKBONE[version]} dev ${device} onlink ${narrow}`
+      )
     }
     // This priority comes before the reassembly of fragments.
     const dropFragments = (ipv4: string, ipv6: string) => `table inet tunnel { chain in {
@@ -235,7 +259,10 @@ export class Internet {
     }\n`
     // Neighbour discovery belongs to the link, which stays up.
     const notLocal = 'meta l4proto != ipv6-icmp'
-    sh('nft -f -', dropping(`ip saddr ${rangeOf(4, host)}`, `ip6 saddr ${rangeOf(6, host)} ${notLocal}`))
+    sh(
+      'nft -f -',
+      dropping(`ip saddr ${rangeOf(4, host)}`, `ip6 saddr ${rangeOf(6, host)} ${notLocal}`)
+    )
     this.run(machine, 'nft -f -', dropping(`iifname "${device}" ${notLocal}`))
     return () => {
       sh(`nft delete table ${table}`)
@@ -286,7 +313,10 @@ export class Internet {
 
   /** Runs a shell command at a machine. */
   run(machine: Machine, command: string, input = ''): string {
-    return execFileSync('nsenter', [...into(machine), 'sh', '-ec', command], { encoding: 'utf8', input })
+    return execFileSync('nsenter', [...into(machine), 'sh', '-ec', command], {
+      encoding: 'utf8',
+      input
+    })
   }
 
   /** Starts a program at a machine, or else Node.js. */
@@ -321,7 +351,8 @@ export class Internet {
 
   #lineOf(machine: Machine): Line {
     const line = this.#lines.get(machine)
-    if (line === undefined) throw new Error(`${machine.name} is not on the backbone: name its router`)
+    if (line === undefined)
+      throw new Error(`${machine.name} is not on the backbone: name its router`)
     return line
   }
 

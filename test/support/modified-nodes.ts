@@ -47,7 +47,11 @@ export async function startModifiedNodes(
 ): Promise<ModifiedNode[]> {
   const all: ModifiedNode[] = []
   while (all.length < count) {
-    const modification: Modification = { rewrite: (message) => message, outbox: [], answers: new Map() }
+    const modification: Modification = {
+      rewrite: (message) => message,
+      outbox: [],
+      answers: new Map()
+    }
     const events: LogEvent[] = []
     starting = modification
     const node = await createNode({
@@ -65,6 +69,9 @@ export async function startModifiedNodes(
     }
     all.push(Object.assign(modification, { node, events, ask }))
   }
-  await until(() => all.every(({ node }) => node.status().peers === count - 1), 'all nodes to connect')
+  await until(
+    () => all.every(({ node }) => node.status().peers === count - 1),
+    'all nodes to connect'
+  )
   return all
 }

@@ -10,5 +10,9 @@ export function whyNoNamespaces(...options: string[]): string | undefined {
 }
 
 export function whyNoNetworkNamespaces(): string | undefined {
-  return whyNoNamespaces(...(process.getuid?.() === 0 ? [] : ['--map-root-user']), '--net', '--mount')
+  return whyNoNamespaces(
+    ...(process.getuid?.() === 0 ? [] : ['--map-root-user']),
+    '--net',
+    '--mount'
+  )
 }

@@ -67,9 +67,12 @@ export function program(name: string, from = name): Need {
 /** Ends this process with exit code 1 unless everything is installed. */
 export function requireInstalled(needs: readonly Need[]): void {
   const missing = needs
-    .filter(({ probe: [command, ...args] }) => spawnSync(command, args, { stdio: 'ignore' }).status !== 0)
+    .filter(
+      ({ probe: [command, ...args] }) => spawnSync(command, args, { stdio: 'ignore' }).status !== 0
+    )
     .map(({ install }) => `\n  ${install}`)
-  if (missing.length > 0) fail(`Nothing was run. Install what is missing:${[...new Set(missing)].join('')}`)
+  if (missing.length > 0)
+    fail(`Nothing was run. Install what is missing:${[...new Set(missing)].join('')}`)
 }
 
 export function fail(message: string): never {
@@ -85,5 +88,7 @@ export function shareCompiledCode(): void {
 /** Lets the runner of `npm test` run all parts side by side. Returns the exit code. */
 export function runAllParts(command: keyof typeof PART_NAMES): number {
   const runner = join(import.meta.dirname, '../run.ts')
-  return spawnSync(process.execPath, [runner, '--verbose', command], { stdio: 'inherit' }).status ?? 1
+  return (
+    spawnSync(process.execPath, [runner, '--verbose', command], { stdio: 'inherit' }).status ?? 1
+  )
 }

@@ -8,7 +8,9 @@ import { fileURLToPath } from 'node:url'
 import { LIMIT_MS } from './wait.ts'
 
 /** The command `halley` of this checkout, as a script for Node. */
-export const LAUNCHER = fileURLToPath(new URL('../../packages/tools/cli/bin/halley.js', import.meta.url))
+export const LAUNCHER = fileURLToPath(
+  new URL('../../packages/tools/cli/bin/halley.js', import.meta.url)
+)
 
 /** Characters of stderr that are kept at least. A node may log for hours. */
 const KEPT_STDERR = 1_000_000
@@ -57,7 +59,8 @@ export class Program {
       this.#changes.emit('change')
     })
     const complain = (text: string): void => {
-      this.err = (this.err.length > 2 * KEPT_STDERR ? this.err.slice(-KEPT_STDERR) : this.err) + text
+      this.err =
+        (this.err.length > 2 * KEPT_STDERR ? this.err.slice(-KEPT_STDERR) : this.err) + text
       this.#changes.emit('change')
     }
     child.stderr?.setEncoding('utf8').on('data', complain)
@@ -78,7 +81,9 @@ export class Program {
 
   /** Waits for the first line of stdout that contains the text. */
   says(text: string): Promise<string> {
-    return this.#waitFor(`a line with "${text}"`, () => this.lines.find((line) => line.includes(text)))
+    return this.#waitFor(`a line with "${text}"`, () =>
+      this.lines.find((line) => line.includes(text))
+    )
   }
 
   /** Waits until stdout matches. */
@@ -93,7 +98,10 @@ export class Program {
 
   /** Waits until stdout or stderr contains the text. */
   async prints(text: string): Promise<void> {
-    await this.#waitFor(`"${text}"`, () => this.out.includes(text) || this.err.includes(text) || undefined)
+    await this.#waitFor(
+      `"${text}"`,
+      () => this.out.includes(text) || this.err.includes(text) || undefined
+    )
   }
 
   /** Waits for the end. */
@@ -125,7 +133,9 @@ export class Program {
       const found = find()
       if (found !== undefined) return found
       if (this.#isClosed)
-        throw this.#failure(`ended with ${this.child.exitCode ?? this.child.signalCode}, without ${what}`)
+        throw this.#failure(
+          `ended with ${this.child.exitCode ?? this.child.signalCode}, without ${what}`
+        )
       await once(this.#changes, 'change', { signal }).catch(() => {
         throw this.#failure(`did not print ${what} within ${this.#limitMs / 1_000} s`)
       })
@@ -172,7 +182,9 @@ export async function freePort(host = '127.0.0.1'): Promise<number> {
 export async function freePorts(count: number): Promise<number> {
   for (;;) {
     const first = randomInt(20_000, 30_000)
-    const servers = Array.from({ length: count }, (_, at) => createServer().listen(first + at, '127.0.0.1'))
+    const servers = Array.from({ length: count }, (_, at) =>
+      createServer().listen(first + at, '127.0.0.1')
+    )
     const opened = await Promise.allSettled(servers.map((server) => once(server, 'listening')))
     await Promise.all(servers.map((server) => new Promise((closed) => server.close(closed))))
     if (opened.every(({ status }) => status === 'fulfilled')) return first

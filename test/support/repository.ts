@@ -7,7 +7,14 @@ import { temporaryFolder } from './folder.ts'
 
 export function repository(t: TestContext) {
   const folder = temporaryFolder(t)
-  const author = ['-c', 'user.name=test', '-c', 'user.email=test@example.com', '-c', 'commit.gpgsign=false']
+  const author = [
+    '-c',
+    'user.name=test',
+    '-c',
+    'user.email=test@example.com',
+    '-c',
+    'commit.gpgsign=false'
+  ]
   const git = (...words: string[]) =>
     execFileSync('git', [...author, ...words], { cwd: folder, encoding: 'utf8' })
   const write = (files: Readonly<Record<string, string>>) => {

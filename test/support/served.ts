@@ -34,12 +34,21 @@ export async function startServed(
 }
 
 /** Starts an application on a single machine, until the test ends. Returns its URL. */
-export async function serveAlone(t: TestContext, name: string, ...args: readonly string[]): Promise<string> {
+export async function serveAlone(
+  t: TestContext,
+  name: string,
+  ...args: readonly string[]
+): Promise<string> {
   return (await startAlone(t, name, args)).url
 }
 
 /** Starts an application on a single machine with a file of users, until the test ends. */
-export async function serveGuarded(t: TestContext, name: string, lines: string, ...args: readonly string[]) {
+export async function serveGuarded(
+  t: TestContext,
+  name: string,
+  lines: string,
+  ...args: readonly string[]
+) {
   const users = join(temporaryFolder(t), 'users')
   writeFileSync(users, lines)
   return { ...(await startAlone(t, name, ['--users', users, ...args])), users }

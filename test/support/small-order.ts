@@ -10,8 +10,12 @@ export function zeroNonceSigner() {
   const { scalar, pointBytes } = utils.getExtendedPublicKey(randomBytes(32))
   const r = Point.ZERO.toBytes()
   const sign = (text: string): string => {
-    const h = bytesToNumberLE(createHash('sha512').update(r).update(pointBytes).update(text).digest())
-    return Buffer.concat([r, numberToBytesLE(Point.Fn.create(h * scalar), 32)]).toString('base64url')
+    const h = bytesToNumberLE(
+      createHash('sha512').update(r).update(pointBytes).update(text).digest()
+    )
+    return Buffer.concat([r, numberToBytesLE(Point.Fn.create(h * scalar), 32)]).toString(
+      'base64url'
+    )
   }
   return { key: Buffer.from(pointBytes).toString('base64url'), sign }
 }

@@ -28,7 +28,9 @@ export async function until<T>(
     const result = await condition()
     if (result) return result
     if (waitedMs > limitMs)
-      throw new Error(`waited ${limitMs / 1_000} s for: ${typeof what === 'string' ? what : what()}`)
+      throw new Error(
+        `waited ${limitMs / 1_000} s for: ${typeof what === 'string' ? what : what()}`
+      )
     await (waitedMs < 10 ? setImmediate() : setTimeout(Math.min(MAX_PAUSE_MS, waitedMs / 10)))
   }
 }
@@ -44,6 +46,10 @@ export async function eventually<T>(attempt: () => Promise<T>, limitMs = LIMIT_M
       return undefined
     }
   }
-  const [result] = await until(succeeded, () => `an attempt that does not fail with ${failure}`, limitMs)
+  const [result] = await until(
+    succeeded,
+    () => `an attempt that does not fail with ${failure}`,
+    limitMs
+  )
   return result
 }

@@ -5,7 +5,11 @@ import type { NodeOptions } from '@halley/cores'
 import { createPrng, type Millis, type NodeId } from '@halley/model'
 import { Agenda } from '../../packages/measuring/simulator/src/world/agenda.ts'
 import { EPOCH_MS } from '../../packages/measuring/simulator/src/world/clock.ts'
-import { Disk, type DiskOptions, type Store } from '../../packages/measuring/simulator/src/world/disk.ts'
+import {
+  Disk,
+  type DiskOptions,
+  type Store
+} from '../../packages/measuring/simulator/src/world/disk.ts'
 import type { Build } from '../../packages/measuring/simulator/src/world/host.ts'
 import { exactly } from '../../packages/measuring/simulator/src/world/latency.ts'
 import { OVERLAY_DEFAULTS } from '../../packages/measuring/simulator/src/world/network/overlay.ts'

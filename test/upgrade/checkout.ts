@@ -35,7 +35,8 @@ export async function checkOut(name: string, folder: string, signal?: AbortSigna
   await run('git', ['archive', '--output', files, commitOf(name)], { cwd: ROOT, signal })
   await run('tar', ['xf', files], options)
   rmSync(files)
-  if (!linkPackages(folder)) await run('npm', NPM_CI, { ...options, shell: process.platform === 'win32' })
+  if (!linkPackages(folder))
+    await run('npm', NPM_CI, { ...options, shell: process.platform === 'win32' })
   await run(process.execPath, ['build.js', '--sources'], options)
 }
 
@@ -72,7 +73,9 @@ function linkPackages(folder: string): boolean {
 /** What the lock file puts into node_modules, by path. */
 function packagesOf(checkout: string): Map<string, Locked> {
   const { packages } = JSON.parse(readFileSync(join(checkout, 'package-lock.json'), 'utf8'))
-  return new Map(Object.entries<Locked>(packages).filter(([path]) => path.includes('node_modules/')))
+  return new Map(
+    Object.entries<Locked>(packages).filter(([path]) => path.includes('node_modules/'))
+  )
 }
 
 function git(...words: readonly string[]): string | undefined {
@@ -97,6 +100,7 @@ function commitOf(name: string): string {
 
 if (import.meta.main) {
   const [commit, folder] = process.argv.slice(2)
-  if (commit === undefined || folder === undefined) throw new Error('usage: checkout.ts COMMIT FOLDER')
+  if (commit === undefined || folder === undefined)
+    throw new Error('usage: checkout.ts COMMIT FOLDER')
   await checkOut(commit, resolve(folder))
 }

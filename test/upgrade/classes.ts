@@ -29,7 +29,12 @@ export class Classes {
       ['ordered', ''],
       ['merging', MERGING]
     ] as const) {
-      await network.succeed(at, 'PUT', `classes/${name}`, await compile(counter(this.#edition, members)))
+      await network.succeed(
+        at,
+        'PUT',
+        `classes/${name}`,
+        await compile(counter(this.#edition, members))
+      )
       for (const id of IDS) await this.#add(`${name}/${id}`)
       await this.#checkSwept(name)
     }

@@ -91,7 +91,14 @@ export class Clients {
   begin(step: string): void {
     this.end()
     const startedAt = steadyMs()
-    const counts = { requests: 0, retried: 0, unanswered: 0, longestMs: 0, acknowledged: 0, lost: 0 }
+    const counts = {
+      requests: 0,
+      retried: 0,
+      unanswered: 0,
+      longestMs: 0,
+      acknowledged: 0,
+      lost: 0
+    }
     this.tallies.push({ step, startedAt, endedAt: startedAt, ...counts })
   }
 
@@ -130,7 +137,10 @@ export class Clients {
   }
 
   /** Makes one attempt, at the next node in round-robin order. @returns the answer, or a description of the failure */
-  async once(asked: Asked, url = this.#urls[this.#next++ % this.#urls.length]): Promise<Answer | string> {
+  async once(
+    asked: Asked,
+    url = this.#urls[this.#next++ % this.#urls.length]
+  ): Promise<Answer | string> {
     const { method, path, body, context, fine = [] } = asked
     try {
       const answer = await fetch(`${url}/v1/objects/${path}`, {
@@ -163,7 +173,9 @@ export class Clients {
   async check(): Promise<void> {
     const keys = [...Map.groupBy(this.#promised, ({ key }) => key)]
     const end = steadyMs() + REST_MS
-    const places = keys.flatMap(([key, promised]) => this.#urls.map((url) => ({ key, promised, url })))
+    const places = keys.flatMap(([key, promised]) =>
+      this.#urls.map((url) => ({ key, promised, url }))
+    )
     const left = places[Symbol.iterator]()
     await Promise.all(
       Array.from({ length: READERS }, async () => {
@@ -192,7 +204,9 @@ export class Clients {
       const shown = typeof answer === 'string' ? undefined : shownIn(answer)
       const values = shown?.map(({ value }) => value) ?? []
       const versions = shown?.map(({ version }) => String(version)) ?? []
-      const missing = promised.filter(({ holds }) => shown === undefined || !holds(values, versions))
+      const missing = promised.filter(
+        ({ holds }) => shown === undefined || !holds(values, versions)
+      )
       // A read that fails shows no loss, so it is retried even if the time to converge is up.
       if (missing.length === 0 || steadyMs() > (shown === undefined ? retryUntil : end))
         return { missing, seen: shown === undefined ? `${answer}` : JSON.stringify(shown) }

@@ -52,7 +52,10 @@ export class Ledger {
         found = (await network.succeed('any', 'POST', `classes/ledger/${id}/read`, [])).value
         return isDeepStrictEqual(found, { count: this.#count, rows: this.#count })
       }
-      await until(isComplete, () => `${this.#count} entries in ledger/${id}; it has ${JSON.stringify(found)}`)
+      await until(
+        isComplete,
+        () => `${this.#count} entries in ledger/${id}; it has ${JSON.stringify(found)}`
+      )
     }
   }
 

@@ -32,7 +32,10 @@ export class Libraries implements AsyncDisposable {
   }
 
   static async connect(network: Network, version: string, checkout: string): Promise<Libraries> {
-    const { createClient } = await importFrom<typeof import('@halley/client')>(checkout, 'dist/client.js')
+    const { createClient } = await importFrom<typeof import('@halley/client')>(
+      checkout,
+      'dist/client.js'
+    )
     const { createNode } = await importFrom<typeof import('halley')>(checkout, 'dist/index.js')
     // A ring has no visiting nodes.
     const visitor =
@@ -55,10 +58,13 @@ export class Libraries implements AsyncDisposable {
 
   async #write(library: Library): Promise<void> {
     const key = `library-${this.#version}-${this.#keys.length}`
-    for (const space of [library, library.ordered]) await eventually(() => space.put(key, { value: key }))
+    for (const space of [library, library.ordered])
+      await eventually(() => space.put(key, { value: key }))
     this.#keys.push(key)
     // Each attempt has an instance of its own, because a call that timed out may have taken effect.
-    const [count] = await eventually(() => library.object('till', crypto.randomUUID()).add(null, new Date(0)))
+    const [count] = await eventually(() =>
+      library.object('till', crypto.randomUUID()).add(null, new Date(0))
+    )
     this.#network.expect(`the first call of an instance beside ${key}`, count, 1)
   }
 

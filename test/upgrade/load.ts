@@ -14,7 +14,12 @@ const values: Worker = async (clients, name, pace) => {
     const key = `value-${name}-${count % 10}`
     const read = await clients.ask({ method: 'GET', path: key, fine: [404] })
     if (read === undefined) continue
-    const put = await clients.ask({ method: 'PUT', path: key, body: { value: count }, context: read.context })
+    const put = await clients.ask({
+      method: 'PUT',
+      path: key,
+      body: { value: count },
+      context: read.context
+    })
     // An unacknowledged attempt to put a later value may have succeeded too.
     if (put !== undefined)
       clients.promise(key, `value ${count}`, (seen) => seen.some((value) => Number(value) >= count))
@@ -64,7 +69,9 @@ const alarms: Worker = async (clients, name, pace) => {
   for (let count = 1; !pace.isOver; count++) {
     const key = `alarm-${name}-${count}`
     if ((await clients.ask({ method: 'PUT', path: key, body: { code: ALARM } })) !== undefined)
-      clients.promise(key, 'the timer', (seen) => seen.some((value) => (value as { rang: boolean }).rang))
+      clients.promise(key, 'the timer', (seen) =>
+        seen.some((value) => (value as { rang: boolean }).rang)
+      )
     await pace.pause(500)
   }
 }
@@ -122,10 +129,14 @@ const planners: Worker = async (clients, name, pace) => {
 const lifetimes: Worker = async (clients, name, pace) => {
   for (let count = 1; !pace.isOver; count++) {
     const [brief, lasting] = [`brief-${name}-${count}`, `lasting-${name}-${count}`]
-    if ((await clients.ask({ method: 'PUT', path: brief, body: { value: count, ttl: '2s' } })) !== undefined)
+    if (
+      (await clients.ask({ method: 'PUT', path: brief, body: { value: count, ttl: '2s' } })) !==
+      undefined
+    )
       clients.promise(brief, 'its end', (seen) => seen.length === 0)
     if (
-      (await clients.ask({ method: 'PUT', path: lasting, body: { value: count, ttl: '8h' } })) !== undefined
+      (await clients.ask({ method: 'PUT', path: lasting, body: { value: count, ttl: '8h' } })) !==
+      undefined
     )
       clients.promise(lasting, 'the value', (seen) => seen.includes(count))
     await pace.pause(400)
@@ -142,7 +153,12 @@ const deletions: Worker = async (clients, name, pace) => {
     const put = await clients.ask({ method: 'PUT', path: key, body: { value: count } })
     await pace.pause(200)
     if (put === undefined) continue
-    const deleted = await clients.ask({ method: 'DELETE', path: key, context: put.context, fine: [404, 409] })
+    const deleted = await clients.ask({
+      method: 'DELETE',
+      path: key,
+      context: put.context,
+      fine: [404, 409]
+    })
     // NOT_FOUND proves nothing: an earlier attempt may have deleted the object, or it may be unreachable for now.
     // CONFLICT means that the context covers none of the versions, as after such a retry.
     const gone = put.body.versions ?? []
@@ -171,8 +187,10 @@ const claims: Worker = async (clients, name, pace) => {
       })
     )
     const winners = answers.filter((value) => value !== undefined)
-    for (const value of winners) clients.promise(key, `value ${value}`, (seen) => seen.includes(value))
-    if (winners.length > 1) clients.remark('objects that two clients at once were told to have created')
+    for (const value of winners)
+      clients.promise(key, `value ${value}`, (seen) => seen.includes(value))
+    if (winners.length > 1)
+      clients.remark('objects that two clients at once were told to have created')
     await pace.pause(400)
   }
 }
@@ -200,6 +218,8 @@ const WORKERS: Readonly<Record<string, Worker>> = {
 
 /** Runs all workers until `pace` ends. @param names unused client names */
 export async function load(clients: Clients, names: readonly string[], pace: Pace): Promise<void> {
-  const working = Object.values(WORKERS).flatMap((work) => names.map((name) => work(clients, name, pace)))
+  const working = Object.values(WORKERS).flatMap((work) =>
+    names.map((name) => work(clients, name, pace))
+  )
   await Promise.all(working)
 }

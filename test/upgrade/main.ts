@@ -23,7 +23,11 @@ import { Runs } from './runs.ts'
 const WRITES = 50
 
 /** Returns whether nothing was lost. */
-async function upgrade(processes: Processes, placement: string, signal: AbortSignal): Promise<boolean> {
+async function upgrade(
+  processes: Processes,
+  placement: string,
+  signal: AbortSignal
+): Promise<boolean> {
   const checkout = processes.folderOf('release')
   // Compiled code is cached by its path, so that of the release would only fill the cache of this checkout.
   process.env.NODE_COMPILE_CACHE = processes.folderOf('compiled')
@@ -102,8 +106,10 @@ async function upgrade(processes: Processes, placement: string, signal: AbortSig
   for (const line of table([...clients.tallies, total])) say(line)
   say(`  ${ledger.count} calls of an ordered instance, each with a row and a message`)
   say(`  ${runs.count} runs of workflows, each with two calls, a sleep and a race`)
-  for (const [remark, times] of [...clients.remarks].sort((a, b) => b[1] - a[1])) say(`  ${times} ${remark}`)
-  for (const [loss, seen] of [...clients.losses].slice(0, 20)) say(`LOST ${loss}; ${seen.join(', ')}`)
+  for (const [remark, times] of [...clients.remarks].sort((a, b) => b[1] - a[1]))
+    say(`  ${times} ${remark}`)
+  for (const [loss, seen] of [...clients.losses].slice(0, 20))
+    say(`LOST ${loss}; ${seen.join(', ')}`)
   for (const fault of network.faults) say(`FAULT ${fault}`)
   return total.lost === 0 && total.unanswered === 0 && network.faults.length === 0
 }
@@ -159,7 +165,9 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const)
   process.once(signal, () => ending.abort(new Error(`ended by ${signal}`)))
 const begun = steadyMs()
 const isGood = await main(ending.signal).catch((error: Error) => {
-  process.stderr.write(`upgrade: ${ending.signal.aborted ? ending.signal.reason.message : error.stack}\n`)
+  process.stderr.write(
+    `upgrade: ${ending.signal.aborted ? ending.signal.reason.message : error.stack}\n`
+  )
   return undefined
 })
 if (isGood !== undefined)

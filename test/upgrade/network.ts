@@ -80,7 +80,11 @@ export class Network {
       answer = await this.succeed(at, 'GET', path)
       return isDone(answer) || setTimeout(POLL_MS, false)
     }
-    await until(attempt, () => `another answer to ${path} than ${JSON.stringify(answer)}`, 3 * LIMIT_MS)
+    await until(
+      attempt,
+      () => `another answer to ${path} than ${JSON.stringify(answer)}`,
+      3 * LIMIT_MS
+    )
   }
 
   /** Restarts a node with another version. @param how whether it is stopped cleanly or killed */
@@ -130,7 +134,13 @@ export class Network {
   succeed(at: number | 'any', method: string, path: string, body?: object | string): Promise<Body> {
     const id = crypto.randomUUID()
     return eventually(async () => {
-      const answer = await this.ask(at === 'any' ? this.#turn++ % NAMES.length : at, method, path, body, id)
+      const answer = await this.ask(
+        at === 'any' ? this.#turn++ % NAMES.length : at,
+        method,
+        path,
+        body,
+        id
+      )
       // The status of a cancelled run has that run's error.
       if (answer.error === undefined || answer.state === 'cancelled') return answer
       throw new Error(`${method} ${path}: ${JSON.stringify(answer.error)}`)
@@ -138,9 +148,18 @@ export class Network {
   }
 
   /** @param body text is code */
-  async ask(at: number, method: string, path: string, body?: object | string, id = ''): Promise<Body> {
+  async ask(
+    at: number,
+    method: string,
+    path: string,
+    body?: object | string,
+    id = ''
+  ): Promise<Body> {
     const isCode = typeof body === 'string'
-    const headers = { 'content-type': isCode ? 'text/javascript' : 'application/json', 'idempotency-key': id }
+    const headers = {
+      'content-type': isCode ? 'text/javascript' : 'application/json',
+      'idempotency-key': id
+    }
     const sent = body === undefined ? {} : { headers, body: isCode ? body : JSON.stringify(body) }
     return (await (await fetch(`${this.urls[at]}/v1/${path}`, { method, ...sent })).json()) as Body
   }

@@ -51,7 +51,12 @@ export class Runs {
 
   /** Replaces a workflow with today's compiler, while runs of its first version wait. */
   async redeploy(): Promise<void> {
-    await this.#network.succeed('any', 'PUT', 'classes/declared', await classCode(WORKFLOWS.declared))
+    await this.#network.succeed(
+      'any',
+      'PUT',
+      'classes/declared',
+      await classCode(WORKFLOWS.declared)
+    )
   }
 
   /** Makes runs until `pace` ends, and checks their results. */
@@ -82,14 +87,23 @@ export class Runs {
     const network = this.#network
     await network.succeed('any', 'POST', `${path}/signals/go`, { path })
     const { result } = await this.#reached(path, 'completed')
-    network.expect(`the result of ${path}`, result, [[1, 'undefined', 1], { path }, [2, 'object', 2]])
+    network.expect(`the result of ${path}`, result, [
+      [1, 'undefined', 1],
+      { path },
+      [2, 'object', 2]
+    ])
   }
 
   async #cancel(path: string): Promise<void> {
     const network = this.#network
     await network.succeed('any', 'POST', `${path}/cancel`, {})
     await this.#reached(path, 'cancelled')
-    const { value } = await network.succeed('any', 'POST', `classes/till/${basename(path)}/read`, [])
+    const { value } = await network.succeed(
+      'any',
+      'POST',
+      `classes/till/${basename(path)}/read`,
+      []
+    )
     network.expect(`the number of calls of ${path}, with its cleanup,`, value, 2)
   }
 

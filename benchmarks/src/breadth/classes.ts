@@ -50,7 +50,8 @@ const PLAYER = `export default class Player {
 type Player = { win(score: number): number; best(): number }
 type Post = { send(count: number): void; answered(): number }
 
-const ECHO = 'export default class Echo { calls = 0; echo(value: number) { this.calls++; return value } }'
+const ECHO =
+  'export default class Echo { calls = 0; echo(value: number) { this.calls++; return value } }'
 
 /** Its instances send to each other, and read each other. */
 const postOf = (name: string) => `export default class Post {
@@ -155,7 +156,10 @@ async function fillRoom(room: Verbs['room'], trial: Trial) {
 }
 
 /** Resolves when each member's listener has called `done`. */
-function everyMember<Member>(members: Member[], listen: (member: Member, done: () => void) => () => void) {
+function everyMember<Member>(
+  members: Member[],
+  listen: (member: Member, done: () => void) => () => void
+) {
   return Promise.all(
     members.map(async (member) => {
       const { promise, resolve } = Promise.withResolvers<void>()
@@ -166,7 +170,10 @@ function everyMember<Member>(members: Member[], listen: (member: Member, done: (
 
 export const CLASSES: Readonly<Record<string, Row>> = {
   call: voteOf('change one of an instance’s N records', 'new Map()'),
-  'call-writable': voteOf('the same, always-writable', `crdt.map({ text: '', votes: crdt.counter() })`),
+  'call-writable': voteOf(
+    'the same, always-writable',
+    `crdt.map({ text: '', votes: crdt.counter() })`
+  ),
   'call-watch': row({
     what: 'call with N watchers of a method',
     size: 20,
@@ -177,7 +184,9 @@ export const CLASSES: Readonly<Record<string, Row>> = {
       const player = api.object<Player>(trial.name, 'one', { signal: endOf(trial) })
       const watches = Array.from({ length: trial.size }, () => player.best.watch())
       const allSee = (score: number) =>
-        Promise.all(watches.map(async (one) => assert.equal((await one.next()).value?.value, score)))
+        Promise.all(
+          watches.map(async (one) => assert.equal((await one.next()).value?.value, score))
+        )
       await player.win(0)
       await allSee(0)
       return (turn) => Promise.all([allSee(turn), player.win(turn)])
@@ -198,7 +207,9 @@ export const CLASSES: Readonly<Record<string, Row>> = {
         return client.object<Board>(trial.name, 'one').show.watch()
       })
       const allSee = (turn: number) =>
-        Promise.all(watches.map(async (one) => assert.equal((await one.next()).value?.value?.turn, turn)))
+        Promise.all(
+          watches.map(async (one) => assert.equal((await one.next()).value?.value?.turn, turn))
+        )
       await allSee(0)
       return (turn) => Promise.all([allSee(turn), call('one', 'change', turn)])
     }
@@ -317,7 +328,9 @@ export const CLASSES: Readonly<Record<string, Row>> = {
       await fillPlayers(trial)
       return async (turn) => {
         await repeat(size, AT_ONCE, (at) => call(name, `${at}`, 'arm'))
-        await repeat(size, AT_ONCE, (at) => until(async () => (await call(name, `${at}`, 'rings')) === turn))
+        await repeat(size, AT_ONCE, (at) =>
+          until(async () => (await call(name, `${at}`, 'rings')) === turn)
+        )
       }
     }
   }),
@@ -372,7 +385,9 @@ export const CLASSES: Readonly<Record<string, Row>> = {
       const { members } = await fillRoom(room, trial)
       return (turn) =>
         Promise.all([
-          everyMember(members, (member, done) => member.on('said', (said) => said === turn && done())),
+          everyMember(members, (member, done) =>
+            member.on('said', (said) => said === turn && done())
+          ),
           members[0]!.call.say(turn)
         ])
     }

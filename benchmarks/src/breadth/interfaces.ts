@@ -4,7 +4,14 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
-import { type Client, createClient, type OwnedKeys, ownedKeys, type User, type Value } from '@halley/client'
+import {
+  type Client,
+  createClient,
+  type OwnedKeys,
+  ownedKeys,
+  type User,
+  type Value
+} from '@halley/client'
 import { createNode, type HalleyNode } from 'halley'
 import { createTestNetwork } from 'halley-dht/testing'
 import { codeWithPackages } from '../../../test/support/class-code.ts'
@@ -175,7 +182,8 @@ async function startNode(stack: AsyncDisposableStack) {
   const nodes = stack.use(await startNodes(1))
   const halley = {
     api: nodes.client(),
-    deploy: async (name: string, source: string) => deploy(nodes.url(), name, await codeWithPackages(source))
+    deploy: async (name: string, source: string) =>
+      deploy(nodes.url(), name, await codeWithPackages(source))
   }
   return { url: nodes.url(), processes: nodes.processes, pids: nodes.pids, halley }
 }
@@ -201,9 +209,15 @@ async function client(stack: AsyncDisposableStack): Promise<Subject> {
 
 const base64 = (bytes: Uint8Array | string) => Buffer.from(bytes).toString('base64')
 const toJson = (value: Value) => (value instanceof Uint8Array ? { $bytes: base64(value) } : value)
-const fromJson = (value: Json) => (value?.$bytes === undefined ? value : Buffer.from(value.$bytes, 'base64'))
+const fromJson = (value: Json) =>
+  value?.$bytes === undefined ? value : Buffer.from(value.$bytes, 'base64')
 
-async function askJson(connections: HttpClient, method: 'GET' | 'PUT' | 'POST', path: string, body?: object) {
+async function askJson(
+  connections: HttpClient,
+  method: 'GET' | 'PUT' | 'POST',
+  path: string,
+  body?: object
+) {
   const type = body === undefined ? {} : { 'content-type': 'application/json' }
   const answer = await connections.ask(method, path, JSON.stringify(body), type)
   assert.ok(answer.status < 300, `${method} ${path}: ${answer.body.slice(0, 500)}`)
@@ -214,7 +228,10 @@ async function askJson(connections: HttpClient, method: 'GET' | 'PUT' | 'POST', 
 export async function* linesOf(url: string, options: RequestInit): AsyncGenerator<string> {
   const { ok, body } = await fetch(url, options)
   assert.ok(ok && body !== null, url)
-  yield* createInterface(Readable.fromWeb(body as never).on('error', () => {})).on('error', () => {})
+  yield* createInterface(Readable.fromWeb(body as never).on('error', () => {})).on(
+    'error',
+    () => {}
+  )
 }
 
 async function http(stack: AsyncDisposableStack): Promise<Subject> {
@@ -224,7 +241,8 @@ async function http(stack: AsyncDisposableStack): Promise<Subject> {
     askJson(connections, method, `/v1/${path}`, body)
   const list = (path: string, cursor: string, items: string) =>
     countPages(
-      (next) => ask('GET', next === undefined ? path : `${path}&${cursor}=${encodeURIComponent(next)}`),
+      (next) =>
+        ask('GET', next === undefined ? path : `${path}&${cursor}=${encodeURIComponent(next)}`),
       items
     )
   const verbs: Partial<Verbs> = {
@@ -235,7 +253,12 @@ async function http(stack: AsyncDisposableStack): Promise<Subject> {
     getOrdered: async (key) => (await ask('GET', `ordered/${key}`)).value,
     async update(key, value) {
       const headers = { 'content-type': 'application/json', 'halley-update': 'true' }
-      const { body } = await connections.ask('PUT', `/v1/objects/${key}`, JSON.stringify({ value }), headers)
+      const { body } = await connections.ask(
+        'PUT',
+        `/v1/objects/${key}`,
+        JSON.stringify({ value }),
+        headers
+      )
       return JSON.parse(body).value
     },
     async *watch(key, signal) {
@@ -250,7 +273,8 @@ async function http(stack: AsyncDisposableStack): Promise<Subject> {
       return (await ask('GET', `workflows/${name}/${id}?wait=60s`)).result
     },
     signal: (name, id, signal) => ask('POST', `workflows/${name}/${id}/signals/${signal}`, {}),
-    request: async (name, id, body) => (await connections.ask('POST', `/v1/http/${name}/${id}`, body)).body,
+    request: async (name, id, body) =>
+      (await connections.ask('POST', `/v1/http/${name}/${id}`, body)).body,
     keys: (prefix) => list(`keys?limit=1000&prefix=${prefix}`, 'after', 'keys'),
     orderedKeys: (prefix) => list(`ordered?limit=1000&prefix=${prefix}`, 'after', 'keys'),
     rows: (key) => list(`ordered/${encodeURIComponent(key)}/rows?limit=1000`, 'after', 'rows'),
@@ -259,7 +283,8 @@ async function http(stack: AsyncDisposableStack): Promise<Subject> {
     runs: (name) => list(`workflows/${name}?limit=1000`, 'next', 'runs'),
     import: (all) => repeat(all.length, AT_ONCE, (at) => ask('POST', 'import', all[at])),
     export: () => list('export?ordered=false', 'next', 'objects'),
-    serve: (programs, name, ...flags) => startServed(programs, name, '127.0.0.1:0', '--n', '1', ...flags)
+    serve: (programs, name, ...flags) =>
+      startServed(programs, name, '127.0.0.1:0', '--n', '1', ...flags)
   }
   return { verbs, pids, halley }
 }
@@ -268,13 +293,17 @@ async function command(stack: AsyncDisposableStack): Promise<Subject> {
   const { url, processes, pids, halley } = await startNode(stack)
   const file = processes.folderOf('input')
   const run = async (...words: string[]) => {
-    const saves = ['import', 'restore'].includes(words[0]!) ? ['--saves', processes.folderOf('saves')] : []
+    const saves = ['import', 'restore'].includes(words[0]!)
+      ? ['--saves', processes.folderOf('saves')]
+      : []
     const { code, out, err } = await processes.run(...words, ...saves, '--node', url)
     assert.equal(code, 0, `halley ${words.join(' ')}: ${err}`)
     return out
   }
-  const json = async (...words: string[]): Promise<Json> => JSON.parse(await run(...words, '--json'))
-  const lines = async (...words: string[]) => (await run(...words, '--json')).trim().split('\n').length
+  const json = async (...words: string[]): Promise<Json> =>
+    JSON.parse(await run(...words, '--json'))
+  const lines = async (...words: string[]) =>
+    (await run(...words, '--json')).trim().split('\n').length
   const texts = (args: Value[]) => args.map((arg) => JSON.stringify(arg))
   const verbs: Partial<Verbs> = {
     // A command line cannot hold a large value.
@@ -288,7 +317,8 @@ async function command(stack: AsyncDisposableStack): Promise<Subject> {
     getOrdered: async (key) => (await json('get', key, '--ordered')).value,
     update: async (key, value) =>
       (await json('put', key, '--update', '--value', JSON.stringify(value))).value,
-    call: async (name, id, method, ...args) => (await json('call', name, id, method, ...texts(args))).value,
+    call: async (name, id, method, ...args) =>
+      (await json('call', name, id, method, ...texts(args))).value,
     query: async (name, method) => (await json('query', name, method)).value,
     run: async (name, id, ...args) =>
       JSON.parse(await run('run', 'start', name, id, ...texts(args), '--follow')),
@@ -303,7 +333,8 @@ async function command(stack: AsyncDisposableStack): Promise<Subject> {
       await writeFile(file, all.map((entry) => `${JSON.stringify(entry)}\n`).join(''))
       await run('import', file)
     },
-    export: async () => (await run('export')).split('\n').filter((line) => line.startsWith('{"key"')).length,
+    export: async () =>
+      (await run('export')).split('\n').filter((line) => line.startsWith('{"key"')).length,
     halley: run
   }
   return { verbs, pids, halley }
@@ -315,7 +346,9 @@ const TRANSACTION = 100
 /** Through its JSON gateway. It stores bytes, so other values travel as their JSON text. */
 async function etcd(stack: AsyncDisposableStack): Promise<Subject> {
   const { path } = stack.use(await temporaryFolder())
-  const { urls, pids } = stack.adopt(await startEtcd({ nodes: 1, rttMs: 0 }, path), (one) => one.stop())
+  const { urls, pids } = stack.adopt(await startEtcd({ nodes: 1, rttMs: 0 }, path), (one) =>
+    one.stop()
+  )
   const connections = stack.use(httpClient(urls[0]!))
   const ask = (route: string, body: object) => askJson(connections, 'POST', `/v3/kv/${route}`, body)
   const pair = (key: string, value: Value) => ({
@@ -324,7 +357,8 @@ async function etcd(stack: AsyncDisposableStack): Promise<Subject> {
   })
   const decode = ({ value }: Json) => JSON.parse(Buffer.from(value, 'base64').toString())
   const range = async (prefix: string, more = {}) =>
-    (await ask('range', { key: btoa(prefix || '\0'), range_end: btoa(`${prefix}\xff`), ...more })).kvs
+    (await ask('range', { key: btoa(prefix || '\0'), range_end: btoa(`${prefix}\xff`), ...more }))
+      .kvs
   const set: Verbs['set'] = (key, value) => ask('put', pair(key, value))
   const get: Verbs['get'] = async (key) => {
     const [found] = (await ask('range', { key: btoa(key) })).kvs ?? []
@@ -352,7 +386,9 @@ async function etcd(stack: AsyncDisposableStack): Promise<Subject> {
     async import(all) {
       for (let at = 0; at < all.length; at += TRANSACTION) {
         const some = all.slice(at, at + TRANSACTION)
-        await ask('txn', { success: some.map(({ key, value }) => ({ requestPut: pair(key, value) })) })
+        await ask('txn', {
+          success: some.map(({ key, value }) => ({ requestPut: pair(key, value) }))
+        })
       }
     },
     export: async () => (await range('')).length

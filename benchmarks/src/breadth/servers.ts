@@ -30,7 +30,12 @@ const SENDER = `export default class Sender {
 
 type Sender = { send(count: number): void; answered(): number }
 
-async function start(serve: Verbs['serve'], { stack, pids }: Trial, name: string, ...flags: string[]) {
+async function start(
+  serve: Verbs['serve'],
+  { stack, pids }: Trial,
+  name: string,
+  ...flags: string[]
+) {
   const { program, url } = await serve(stack.use(new Programs()), name, ...flags)
   pids.push(program.child.pid as number)
   const connections = stack.use(httpClient(url))
@@ -55,9 +60,17 @@ async function startCache(serve: Verbs['serve'], trial: Trial, page: string) {
   const site = { requests: 0 }
   const port = await listen(trial, (_, response) => {
     site.requests++
-    response.writeHead(200, { 'cache-control': 'max-age=600', 'content-length': page.length }).end(page)
+    response
+      .writeHead(200, { 'cache-control': 'max-age=600', 'content-length': page.length })
+      .end(page)
   })
-  const { ask } = await start(serve, trial, 'web-cache', '--site', `127.0.0.1=http://127.0.0.1:${port}`)
+  const { ask } = await start(
+    serve,
+    trial,
+    'web-cache',
+    '--site',
+    `127.0.0.1=http://127.0.0.1:${port}`
+  )
   return { site, get: async (path: string) => assert.equal(await ask('GET', path), page) }
 }
 
@@ -73,7 +86,12 @@ async function register(socket: Socket, url: string, user: string, turn: number)
   const lines = [
     'REGISTER sip:home SIP/2.0',
     `Via: SIP/2.0/UDP 127.0.0.1;branch=z9hG4bK${user}-${turn};rport`,
-    ...[`From: ${address};tag=1`, `To: ${address}`, `Call-ID: ${user}`, `CSeq: ${turn + 1} REGISTER`],
+    ...[
+      `From: ${address};tag=1`,
+      `To: ${address}`,
+      `Call-ID: ${user}`,
+      `CSeq: ${turn + 1} REGISTER`
+    ],
     `Contact: <sip:${user}@127.0.0.1:${socket.address().port}>`
   ]
   socket.send(`${lines.join('\r\n')}\r\n\r\n`, portOf(url), '127.0.0.1')
@@ -90,7 +108,9 @@ export const SERVERS: Readonly<Record<string, Row>> = {
     async prepare(_, { size, stack, pids }) {
       const nodes = stack.use(await startNodes(1, { flags: TRACKER }))
       pids.push(...nodes.pids)
-      const port = portOf((nodes.all[0] as { bittorrent?: { tracker: string } }).bittorrent?.tracker)
+      const port = portOf(
+        (nodes.all[0] as { bittorrent?: { tracker: string } }).bittorrent?.tracker
+      )
       const client = stack.use(await Client.open())
       const tracker = { system: 'Halley', port, pids, inFlight: IN_FLIGHT.others }
       const { kind } = await joinAll(client, tracker, swarmsOf(1, size), 0.05)
@@ -148,7 +168,8 @@ export const SERVERS: Readonly<Record<string, Row>> = {
     async prepare(serve, trial) {
       const { ask } = await start(serve, trial, 'archive')
       const file = text(trial.size)
-      return async (turn) => assert.match(await ask('PUT', '/file', turn + file, ANN), /[0-9a-f]{64}/)
+      return async (turn) =>
+        assert.match(await ask('PUT', '/file', turn + file, ANN), /[0-9a-f]{64}/)
     }
   }),
   'archive-get': row({
@@ -193,7 +214,9 @@ export const SERVERS: Readonly<Record<string, Row>> = {
     async prepare(serve, trial) {
       const { url, ask } = await start(serve, trial, 'topics')
       const signal = endOf(trial)
-      const streams = Array.from({ length: trial.size }, () => linesOf(`${url}/news/json`, { signal }))
+      const streams = Array.from({ length: trial.size }, () =>
+        linesOf(`${url}/news/json`, { signal })
+      )
       const allGet = (expected: string) =>
         Promise.all(
           streams.map(async (lines) => {

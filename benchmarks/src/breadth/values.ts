@@ -14,9 +14,17 @@ import { type Row, row, type Trial } from './row.ts'
 export const text = (length: number) => randomBytes(length).toString('base64url').slice(0, length)
 const bytes = (length: number) => randomBytes(length).fill(0, 0, 2)
 const records = (length: number) =>
-  Array.from({ length }, (_, id) => ({ id, title: text(40), isDone: id % 2 === 0, tags: ['a', 'b'] }))
+  Array.from({ length }, (_, id) => ({
+    id,
+    title: text(40),
+    isDone: id % 2 === 0,
+    tags: ['a', 'b']
+  }))
 const entries = (prefix: string, length: number) =>
-  Array.from({ length }, (_, at) => ({ key: `${prefix}${at}`, value: hash('sha512', `${at}`).slice(0, 100) }))
+  Array.from({ length }, (_, at) => ({
+    key: `${prefix}${at}`,
+    value: hash('sha512', `${at}`).slice(0, 100)
+  }))
 
 /** A signal that ends with the trial. */
 export function endOf({ stack }: Trial): AbortSignal {
@@ -154,7 +162,9 @@ export const VALUES: Readonly<Record<string, Row>> = {
     verb: 'delete',
     async prepare(remove, { name, size, stack, verbs }) {
       const value = text(size)
-      stack.defer(async () => assert.equal(await verbs.get!(`${name}1`).catch(() => undefined), undefined))
+      stack.defer(async () =>
+        assert.equal(await verbs.get!(`${name}1`).catch(() => undefined), undefined)
+      )
       return async (turn) => {
         await verbs.set!(name + turn, value)
         await remove(name + turn)
@@ -170,7 +180,9 @@ export const VALUES: Readonly<Record<string, Row>> = {
       const { name, size, verbs } = trial
       const [cards, signal] = [records(900), endOf(trial)]
       await verbs.set!(name, { turn: 0, cards })
-      const watches = Array.from({ length: size }, () => watch(name, signal)[Symbol.asyncIterator]())
+      const watches = Array.from({ length: size }, () =>
+        watch(name, signal)[Symbol.asyncIterator]()
+      )
       const allSee = (turn: number) =>
         Promise.all(watches.map(async (one) => assert.equal((await one.next()).value.turn, turn)))
       await allSee(0)
@@ -201,7 +213,8 @@ export const VALUES: Readonly<Record<string, Row>> = {
     verb: 'keys',
     async prepare(keys, { name, size, verbs }) {
       const all = entries(name, size)
-      await (verbs.import?.(all) ?? repeat(size, AT_ONCE, (at) => verbs.set!(all[at]!.key, all[at]!.value)))
+      await (verbs.import?.(all) ??
+        repeat(size, AT_ONCE, (at) => verbs.set!(all[at]!.key, all[at]!.value)))
       return async () => assert.equal(await keys(name), size)
     }
   }),
@@ -211,7 +224,8 @@ export const VALUES: Readonly<Record<string, Row>> = {
     work: 'linear',
     verb: 'orderedKeys',
     async prepare(keys, { name, size, halley, verbs }) {
-      const set = (key: string) => (halley ? halley.api.ordered.set(key, 'x') : verbs.set!(key, 'x'))
+      const set = (key: string) =>
+        halley ? halley.api.ordered.set(key, 'x') : verbs.set!(key, 'x')
       await repeat(size, AT_ONCE, (at) => set(name + at))
       return async () => assert.equal(await keys(name), size)
     }
@@ -356,8 +370,10 @@ export const VALUES: Readonly<Record<string, Row>> = {
       const chunks = on(receiver, 'data')
       const message = bytes(100)
       return async () => {
-        for (let at = 0; at < trial.size; at++) if (!sender.write(message)) await once(sender, 'drain')
-        for (let left = trial.size * message.length; left > 0;) left -= (await chunks.next()).value![0].length
+        for (let at = 0; at < trial.size; at++)
+          if (!sender.write(message)) await once(sender, 'drain')
+        for (let left = trial.size * message.length; left > 0;)
+          left -= (await chunks.next()).value![0].length
       }
     }
   })

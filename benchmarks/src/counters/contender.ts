@@ -53,7 +53,12 @@ export async function portForPeers(port: number, { rttMs }: Layout): Promise<num
 }
 
 /** Raises a counter once, and returns the answer's body. @throws Error if that fails, or takes longer than `limitMs` */
-export async function raise(url: string, change: Change, counter: string, limitMs = 10_000): Promise<string> {
+export async function raise(
+  url: string,
+  change: Change,
+  counter: string,
+  limitMs = 10_000
+): Promise<string> {
   const answer = await fetch(url + change.path.replace('%s', counter), {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
@@ -68,6 +73,9 @@ export async function raise(url: string, change: Change, counter: string, limitM
 export const FIRST_COUNTER = '0000'
 
 /** Waits until each node has raised a counter. */
-export async function untilServing({ urls, change }: Contender, className?: ClassName): Promise<void> {
+export async function untilServing(
+  { urls, change }: Contender,
+  className?: ClassName
+): Promise<void> {
   for (const url of urls) await eventually(() => raise(url, change(className), FIRST_COUNTER))
 }

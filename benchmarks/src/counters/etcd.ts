@@ -56,7 +56,10 @@ export async function makeLeader(urls: readonly string[]): Promise<void> {
   if (leader === urls[0]) return
   const { header } = await statusOf(urls[0] as string)
   const body = JSON.stringify({ targetID: header.member_id })
-  const answer = await fetch(`${leader}/v3/maintenance/transfer-leadership`, { method: 'POST', body })
+  const answer = await fetch(`${leader}/v3/maintenance/transfer-leadership`, {
+    method: 'POST',
+    body
+  })
   if (!answer.ok) throw new Error(`etcd has kept its leader: ${await answer.text()}`)
 }
 

@@ -14,7 +14,11 @@ export async function startHalley(
   const placeNode = async () => {
     const port = await freePort(PEER_HOST)
     const announce = ['--announce', `/ip4/${PEER_HOST}/tcp/${await portForPeers(port, layout)}`]
-    return { launcher, listen: `/ip4/${PEER_HOST}/tcp/${port}`, flags: layout.nodes === 1 ? [] : announce }
+    return {
+      launcher,
+      listen: `/ip4/${PEER_HOST}/tcp/${port}`,
+      flags: layout.nodes === 1 ? [] : announce
+    }
   }
   const { all: nodes, processes, pids } = await startNodes(layout.nodes, { placeNode })
   const urls = nodes.map(({ http }) => http)
@@ -42,7 +46,11 @@ async function countsOf(urls: readonly string[]): ReturnType<NonNullable<Contend
   const pages = await Promise.all(urls.map(async (url) => (await fetch(`${url}/metrics`)).text()))
   const metrics = pages.join('')
   const total = (name: string): number =>
-    sum(Array.from(metrics.matchAll(new RegExp(`^${name}\\S* (\\S+)$`, 'gm')), ([, value]) => Number(value)))
+    sum(
+      Array.from(metrics.matchAll(new RegExp(`^${name}\\S* (\\S+)$`, 'gm')), ([, value]) =>
+        Number(value)
+      )
+    )
   return {
     messages: total('halley_messages_sent_total'),
     commits: total('halley_part_duration_seconds_count\\{part="disk"')

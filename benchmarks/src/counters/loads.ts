@@ -51,6 +51,10 @@ export const CASES: Readonly<Record<string, Case>> = {
   socket3: { title: 'WebSocket, 3 nodes', nodes: 3, load: SOCKET, peer: ONE },
   '10kb': { title: '10 KB of state', nodes: 1, load: realistic('small') },
   '90kb': { title: '90 KB of state', nodes: 1, load: realistic('large') },
-  cores: { title: '90 KB in each of 16 instances', nodes: 1, load: { ...realistic('large'), counters: 16 } },
+  cores: {
+    title: '90 KB in each of 16 instances',
+    nodes: 1,
+    load: { ...realistic('large'), counters: 16 }
+  },
   zod: { title: 'arguments checked by zod', nodes: 1, load: realistic('checked') }
 }

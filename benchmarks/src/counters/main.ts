@@ -30,7 +30,9 @@ const chosen = process.argv.filter((word) => Object.hasOwn(CASES, word))
 const isFull = chosen.length === 0
 
 const NEAR: Layout = { nodes: 3, rttMs: 0 }
-const LAYOUTS: readonly Layout[] = isSetups ? [NEAR, { nodes: 3, rttMs: 20 }] : [{ nodes: 1, rttMs: 0 }, NEAR]
+const LAYOUTS: readonly Layout[] = isSetups
+  ? [NEAR, { nodes: 3, rttMs: 20 }]
+  : [{ nodes: 1, rttMs: 0 }, NEAR]
 
 /** After a kill, a new attempt starts this often, because an earlier one may wait for the dead node. */
 const ATTEMPT_MS = 50
@@ -69,7 +71,11 @@ async function compare(layout: Layout, folder: string): Promise<{ rows: Row[]; c
   const lines = [...(isSetups ? systems : [])].map(([system, contender]) => {
     // The suite `counters` has these rates already.
     const isInCounters = layout === NEAR && system !== 'always-writable'
-    return { system, contender, columns: isInCounters ? [] : COLUMNS.map((load) => trial(system, load)) }
+    return {
+      system,
+      contender,
+      columns: isInCounters ? [] : COLUMNS.map((load) => trial(system, load))
+    }
   })
   const script = join(folder, 'wrk.lua')
   await run(trials, layout, script)

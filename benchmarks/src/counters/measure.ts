@@ -31,7 +31,11 @@ export async function measure(
 }
 
 /** Loads Halley with its own client library, which has one WebSocket to each node. */
-async function callOverSockets(urls: readonly string[], load: Load, seconds: number): Promise<Rate> {
+async function callOverSockets(
+  urls: readonly string[],
+  load: Load,
+  seconds: number
+): Promise<Rate> {
   const clients = urls.map((nodes) => createClient({ nodes }))
   const counters = clients.map((client) => client.object<Counter>('counter', '0000'))
   const latencies: number[] = []

@@ -49,7 +49,9 @@ export async function startWorkerd(folder: string, worker = WORKER): Promise<Con
   await mkdir(join(folder, 'data'), { recursive: true })
   await writeFile(join(folder, 'worker.js'), worker)
   await writeFile(join(folder, 'config.capnp'), config(address))
-  const program = new Program(binary, ['serve', '--control-fd', '1', 'config.capnp'], { cwd: folder })
+  const program = new Program(binary, ['serve', '--control-fd', '1', 'config.capnp'], {
+    cwd: folder
+  })
   await program.says('"listen"')
   return {
     urls: [`http://${address}`],

@@ -49,7 +49,9 @@ const ROWS: Readonly<Record<string, Omit<Row, 'settings'> & { readonly rate?: nu
 }
 
 /** For each setting, the values that it takes. */
-const RANGES: Readonly<Record<keyof Settings, { least: number; most?: number; hasFractions?: true }>> = {
+const RANGES: Readonly<
+  Record<keyof Settings, { least: number; most?: number; hasFractions?: true }>
+> = {
   nodes: { least: 3 },
   keys: { least: 1 },
   bytes: { least: 1 },
@@ -81,10 +83,15 @@ export function planOf(input: string, isShort: boolean): Plan {
 function settingOf(word: string): [string, number] {
   const [name = '', text = ''] = word.split('=').map((part) => part.trim())
   if (!Object.hasOwn(RANGES, name))
-    throw new RangeError(`There is no setting ${name}. The settings are ${Object.keys(RANGES).join(', ')}.`)
+    throw new RangeError(
+      `There is no setting ${name}. The settings are ${Object.keys(RANGES).join(', ')}.`
+    )
   const { least, most = Number.POSITIVE_INFINITY, hasFractions } = RANGES[name as keyof Settings]
   const value = text === '' ? Number.NaN : Number(text)
-  if (value >= least && value <= most && (hasFractions || Number.isInteger(value))) return [name, value]
-  const wanted = hasFractions ? `a number from ${least} to ${most}` : `a whole number of at least ${least}`
+  if (value >= least && value <= most && (hasFractions || Number.isInteger(value)))
+    return [name, value]
+  const wanted = hasFractions
+    ? `a number from ${least} to ${most}`
+    : `a whole number of at least ${least}`
   throw new RangeError(`${word}: ${name} is ${wanted}.`)
 }

@@ -57,7 +57,11 @@ export class Traffic {
     if (rate === 0) return this.runUntil(Number.POSITIVE_INFINITY)
     const sent: Promise<void>[] = []
     const errors: unknown[] = []
-    for (let due = performance.now(); !this.#isOver && errors.length === 0; await setTimeout(PACE_MS))
+    for (
+      let due = performance.now();
+      !this.#isOver && errors.length === 0;
+      await setTimeout(PACE_MS)
+    )
       for (; due < performance.now(); due += 1_000 / rate)
         sent.push(this.#askAny().catch((error) => void errors.push(error)))
     await Promise.all(sent)
@@ -66,7 +70,8 @@ export class Traffic {
 
   stop(): void {
     this.#isOver = true
-    for (const { idle } of this.#nodes) for (const connection of idle.splice(0)) connection[Symbol.dispose]()
+    for (const { idle } of this.#nodes)
+      for (const connection of idle.splice(0)) connection[Symbol.dispose]()
   }
 
   async #eachClient(work: () => Promise<void>): Promise<void> {
@@ -97,14 +102,18 @@ export class Traffic {
   }
 
   /** Resolves to what was wrong with the answer, if anything. */
-  async #send({ method, path, body, headers }: Request, expected: string): Promise<string | undefined> {
+  async #send(
+    { method, path, body, headers }: Request,
+    expected: string
+  ): Promise<string | undefined> {
     const { url, idle } = this.#nodes[pick(this.#nodes.length)]!
     const last = idle.pop()
     const connection = last?.isOpen ? last : await openHttp(url)
     const answer = await connection.ask(method, path, body, headers)
     if (this.#isOver) connection[Symbol.dispose]()
     else idle.push(connection)
-    if (answer.status > SIBLINGS) return /"code":"(\w+)"/.exec(answer.body)?.[1] ?? String(answer.status)
+    if (answer.status > SIBLINGS)
+      return /"code":"(\w+)"/.exec(answer.body)?.[1] ?? String(answer.status)
     return answer.body.includes(expected) ? undefined : 'wrong value'
   }
 }

@@ -106,7 +106,12 @@ const swarm = {
     const { cpuMs } = await timed(async () => {
       isFound = await succeeds(visitor.get(keyOf(key)))
     })
-    const visit = { ms: performance.now() - begun, cpuMs, connections: connectionsOf(visitor), isFound }
+    const visit = {
+      ms: performance.now() - begun,
+      cpuMs,
+      connections: connectionsOf(visitor),
+      isFound
+    }
     await visitor.stop()
     return visit
   },

@@ -10,7 +10,11 @@ export type Failure = 'crashed' | 'hung'
 export type Child<Served extends Functions> = ReturnType<typeof startChild<Served>>
 
 /** @param module one that calls `serveParent` */
-export function startChild<Served extends Functions>(module: URL, args: string[], options: ForkOptions) {
+export function startChild<Served extends Functions>(
+  module: URL,
+  args: string[],
+  options: ForkOptions
+) {
   // Advanced serialization carries typed arrays: the latencies of a load.
   const child = fork(module, args, { ...options, serialization: 'advanced' })
   const ended = new AbortController()

@@ -48,7 +48,9 @@ export class Network implements AsyncDisposable {
       const begin = async (at: number): Promise<readonly string[]> => {
         const data = join(network.#folder, String(at))
         if (like !== undefined)
-          await cp(join(like.#folder, String(at), IDENTITY), join(data, IDENTITY), { recursive: true })
+          await cp(join(like.#folder, String(at), IDENTITY), join(data, IDENTITY), {
+            recursive: true
+          })
         const { addresses, pids } = await network.#start(system, { ...options, bootstrap, data })
         network.pids.push(...pids)
         return addresses
@@ -56,7 +58,9 @@ export class Network implements AsyncDisposable {
       bootstrap = await begin(0)
       for (let at = 1; at < size; at += START_CONCURRENCY)
         await Promise.all(
-          Array.from({ length: Math.min(START_CONCURRENCY, size - at) }, (_, next) => begin(at + next))
+          Array.from({ length: Math.min(START_CONCURRENCY, size - at) }, (_, next) =>
+            begin(at + next)
+          )
         )
       return network
     } catch (error) {
@@ -170,7 +174,12 @@ export interface Measured extends Medians<'perSecond' | keyof Latency | 'cpuMs'>
 }
 
 /** @param client the network of the worker that sends the requests, if that is not one of the nodes */
-export async function measure(network: Network, load: Load, node = 0, client = network): Promise<Measured> {
+export async function measure(
+  network: Network,
+  load: Load,
+  node = 0,
+  client = network
+): Promise<Measured> {
   const pids = client === network ? network.pids : [...network.pids, ...client.pids]
   const { result, cpuSeconds } = await watch(pids, () => client.call(node, 'load', load))
   const { latencies, seconds, failures } = result
@@ -194,7 +203,9 @@ export function combined(rounds: readonly Measured[]): Measured {
 }
 
 /** The failures of several loads together, by code. */
-export function failuresOf(all: readonly { readonly failures: Readonly<Record<string, number>> }[]) {
+export function failuresOf(
+  all: readonly { readonly failures: Readonly<Record<string, number>> }[]
+) {
   const total: Record<string, number> = {}
   for (const [code, times] of all.flatMap(({ failures }) => Object.entries(failures)))
     total[code] = (total[code] ?? 0) + times

@@ -58,7 +58,9 @@ export function cpuMicrosOf(pids: readonly number[]): number {
   const threads = pids.flatMap((pid) =>
     readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`)
   )
-  return sum(threads.map((thread) => Number.parseInt(read(`${thread}/schedstat`) || '0', 10))) / 1_000
+  return (
+    sum(threads.map((thread) => Number.parseInt(read(`${thread}/schedstat`) || '0', 10))) / 1_000
+  )
 }
 
 /** Bytes sent over loopback since the machine started, headers included, by all its programs. */

@@ -1,7 +1,13 @@
 // The program of the suite `swarm-bytes`. It runs in a simulated Internet (test/support/internet.ts), and prints its samples as JSON.
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
-import { enterInternet, Internet, ip4, isInside, type Machine } from '../../../test/support/internet.ts'
+import {
+  enterInternet,
+  Internet,
+  ip4,
+  isInside,
+  type Machine
+} from '../../../test/support/internet.ts'
 import { LAUNCHER } from '../../../test/support/program.ts'
 import { PORTS, startAt } from '../round-trips/processes.ts'
 import type { Plan, Samples, SystemName } from '../suites/swarm-bytes.ts'

@@ -4,7 +4,13 @@
 // All pairs stay connected, and in the end all of Ben's routers go offline together.
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
-import { enterInternet, Internet, ip4, isInside, type Machine } from '../../../test/support/internet.ts'
+import {
+  enterInternet,
+  Internet,
+  ip4,
+  isInside,
+  type Machine
+} from '../../../test/support/internet.ts'
 import { usageOf } from '../network/usage.ts'
 import { PORTS, startAt } from '../round-trips/processes.ts'
 import type { Plan, Sample, SystemName } from '../suites/hyperswarm.ts'
@@ -31,9 +37,16 @@ class Peer {
   readonly #lines: { readonly text: string; readonly at: number }[] = []
 
   constructor(system: SystemName, home: Machine, topic: string) {
-    const child = internet.start(home, [programs[system], firstServer, String(PORTS[DHTS[system]]), topic])
+    const child = internet.start(home, [
+      programs[system],
+      firstServer,
+      String(PORTS[DHTS[system]]),
+      topic
+    ])
     this.pid = child.pid as number
-    createInterface({ input: child.stdout! }).on('line', (text) => this.#lines.push({ text, at: Date.now() }))
+    createInterface({ input: child.stdout! }).on('line', (text) =>
+      this.#lines.push({ text, at: Date.now() })
+    )
   }
 
   printed(word: string): Promise<number> {
@@ -54,7 +67,11 @@ class Peer {
   }
 }
 
-async function startPair(system: SystemName, [annHome, benHome]: readonly Machine[], topic: string) {
+async function startPair(
+  system: SystemName,
+  [annHome, benHome]: readonly Machine[],
+  topic: string
+) {
   const ann = new Peer(system, annHome!, topic)
   const isAnnounced = !Number.isNaN(await ann.printed('announced'))
   if (!isAnnounced) throw new Error(`${system} was not announced within ${LIMIT_MS} ms`)
@@ -94,7 +111,8 @@ internet.delay(plan.roundTripMs)
 const systems = Object.keys(DHTS) as SystemName[]
 // Halley's servers load their sandbox for the first topic.
 for (const system of systems)
-  for (const { pid } of (await startPair(system, rounds[0]!.homes, 'warm-up')).peers) process.kill(pid)
+  for (const { pid } of (await startPair(system, rounds[0]!.homes, 'warm-up')).peers)
+    process.kill(pid)
 const pairs = []
 for (const [at, { homes }] of rounds.entries())
   for (const system of at % 2 === 0 ? systems : systems.toReversed())

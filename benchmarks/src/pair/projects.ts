@@ -11,10 +11,15 @@ export async function installProjects(
   commit: string
 ): Promise<Record<'halley' | 'hyperswarm', string>> {
   await using checkout = await checkOut(commit)
-  const tarball = npm(checkout.folder, 'pack', '--pack-destination', parent).split('\n').at(-1) as string
+  const tarball = npm(checkout.folder, 'pack', '--pack-destination', parent)
+    .split('\n')
+    .at(-1) as string
   return {
     halley: install(join(parent, 'halley'), join(parent, tarball)),
-    hyperswarm: install(join(parent, 'hyperswarm'), `hyperswarm@${manifest.dependencies.hyperswarm}`)
+    hyperswarm: install(
+      join(parent, 'hyperswarm'),
+      `hyperswarm@${manifest.dependencies.hyperswarm}`
+    )
   }
 }
 

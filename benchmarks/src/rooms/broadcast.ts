@@ -20,7 +20,8 @@ export interface Broadcast {
 
 export async function measureBroadcast(nodes: Nodes, isShort: boolean): Promise<Broadcast> {
   const listeners = isShort ? 300 : 10_000
-  const goal = (url: string) => ask<{ coordinator: string }>(`${url}/v1/classes/stadium/final/goal`, 'POST')
+  const goal = (url: string) =>
+    ask<{ coordinator: string }>(`${url}/v1/classes/stadium/final/goal`, 'POST')
   const { coordinator } = await goal(nodes.url())
   const leader = nodes.url(nodes.all.findIndex(({ id }) => id === coordinator))
   const sent = async () => (await ask<Status>(`${leader}/v1/status`)).counters.messagesSent ?? 0

@@ -50,9 +50,14 @@ async function measure(
   // The golden ratio scatters the places, in the same way in each run.
   while (text.length < characters)
     text.insert(((text.length * 0.618 * text.length) % (text.length + 1)) | 0, piece)
-  const all = [open(doc), ...Array.from({ length: Math.max(1, writers - 1) }, () => open(new Y.Doc()))]
+  const all = [
+    open(doc),
+    ...Array.from({ length: Math.max(1, writers - 1) }, () => open(new Y.Doc()))
+  ]
   const settled = async (length: number) => {
-    await until(() => all.every((one) => one.synced && one.saved && one.doc.getText().length === length))
+    await until(() =>
+      all.every((one) => one.synced && one.saved && one.doc.getText().length === length)
+    )
     await setTimeout(COMPACTED_MS)
   }
   const { length } = text
@@ -60,7 +65,10 @@ async function measure(
   let left = typed
   const type = async (writer: HalleyProvider, index: number) => {
     const own = writer.doc.getText()
-    let cursor = Y.createRelativePositionFromTypeIndex(own, Math.floor((length * (index + 0.5)) / writers))
+    let cursor = Y.createRelativePositionFromTypeIndex(
+      own,
+      Math.floor((length * (index + 0.5)) / writers)
+    )
     while (left-- > 0) {
       const at = Y.createAbsolutePositionFromRelativePosition(cursor, writer.doc)?.index ?? 0
       own.insert(at, 'x')

@@ -84,7 +84,9 @@ export async function movesOnHalley(nodes: Nodes, seconds: Seconds): Promise<Mov
 export async function movesOnWorkerd(relay: Relay, seconds: Seconds): Promise<Moves> {
   await using cleanups = new AsyncDisposableStack()
   const folder = cleanups.use(await temporaryFolder()).path
-  const { urls, pids } = cleanups.adopt(await startWorkerd(folder, workerOf(relay)), ({ stop }) => stop())
+  const { urls, pids } = cleanups.adopt(await startWorkerd(folder, workerOf(relay)), ({ stop }) =>
+    stop()
+  )
   const connect: Connect = async (user, see) => {
     const socket = cleanups.adopt(new WebSocket(String(urls[0]).replace('http', 'ws')), (open) =>
       open.terminate()

@@ -14,8 +14,16 @@ const from = process.argv[3]!
 const internet = new Internet()
 const servers: Machine[] = []
 for (let at = 0; at < plan.servers; at++) servers.push(await addServer(internet, at))
-const ann = await internet.home('ann', await internet.router('router of ann', 'port-restricted', 101), 10)
-const ben = await internet.home('ben', await internet.router('router of ben', 'port-restricted', 102), 11)
+const ann = await internet.home(
+  'ann',
+  await internet.router('router of ann', 'port-restricted', 101),
+  10
+)
+const ben = await internet.home(
+  'ben',
+  await internet.router('router of ben', 'port-restricted', 102),
+  11
+)
 
 /** Resolves to a function that takes the samples. */
 async function startNetwork(system: 'halley' | 'hyperdht') {

@@ -64,7 +64,9 @@ const calls = {
       await laptop.call(topic, reached, AbortSignal.timeout(CALL_MS))
       return steps
     } catch (error) {
-      process.stderr.write(`${name} has failed after ${JSON.stringify(steps)}: ${(error as Error).message}\n`)
+      process.stderr.write(
+        `${name} has failed after ${JSON.stringify(steps)}: ${(error as Error).message}\n`
+      )
       return null
     }
   },

@@ -1,7 +1,13 @@
 // The program of the suite `round-trips`. It runs in a simulated Internet (test/support/internet.ts), and prints its result as JSON.
 import { setTimeout } from 'node:timers/promises'
 import { enterInternet, Internet, isInside, type Machine } from '../../../test/support/internet.ts'
-import { type Plan, ROUND_TRIP_MS, ROWS, type RoundTripsResult, type Row } from '../suites/round-trips.ts'
+import {
+  type Plan,
+  ROUND_TRIP_MS,
+  ROWS,
+  type RoundTripsResult,
+  type Row
+} from '../suites/round-trips.ts'
 import type { Verb } from './machine.ts'
 import { addServer, ipOf, PORTS, startAt } from './processes.ts'
 
@@ -28,7 +34,8 @@ async function startNetwork(system: keyof typeof PORTS) {
   ])
   for (const [row, { needs }] of rowsOfPlan)
     for (const loss of plan.losses)
-      if (needs !== undefined) for (const sample of samples) requests.push([needs, keyOf(row, loss, sample)])
+      if (needs !== undefined)
+        for (const sample of samples) requests.push([needs, keyOf(row, loss, sample)])
   await startAt(internet, author, system, plan.from)('write', requests)
   return { system, call: startAt(internet, client, system, plan.from) }
 }

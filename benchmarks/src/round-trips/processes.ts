@@ -11,7 +11,10 @@ export const ipOf = (server: number): string => `203.0.113.${11 + server}`
 export async function addServer(internet: Internet, server: number): Promise<Machine> {
   const machine = await internet.server(`server ${server}`, 11 + server)
   internet.addAddress(machine, ipOf(server))
-  internet.run(machine, `ip route replace default via ${BACKBONE[4]} dev eth0 onlink src ${ipOf(server)}`)
+  internet.run(
+    machine,
+    `ip route replace default via ${BACKBONE[4]} dev eth0 onlink src ${ipOf(server)}`
+  )
   return machine
 }
 

@@ -65,7 +65,12 @@ async function hyperdht(first: Endpoint): Promise<System> {
   return {
     serve({ host, port }, isFirst) {
       if (isFirst) return HyperDht.bootstrapper(port, host).fullyBootstrapped()
-      return new HyperDht({ bootstrap, port, ephemeral: false, firewalled: false }).fullyBootstrapped()
+      return new HyperDht({
+        bootstrap,
+        port,
+        ephemeral: false,
+        firewalled: false
+      }).fullyBootstrapped()
     },
     async visit() {
       const node = new HyperDht({ bootstrap, ephemeral: true })

@@ -15,7 +15,10 @@ import {
 } from '@halley/model'
 import { REPLICATION_COUNTS } from '../../../packages/dht/replication/src/counts.ts'
 import { REPLICATION_DEFAULTS } from '../../../packages/dht/replication/src/options.ts'
-import { Replica, type ReplicaEffect } from '../../../packages/dht/replication/src/replica/replica.ts'
+import {
+  Replica,
+  type ReplicaEffect
+} from '../../../packages/dht/replication/src/replica/replica.ts'
 import { StoredBytes } from '../../../packages/dht/replication/src/replica/stored-bytes.ts'
 import { Trees } from '../../../packages/dht/replication/src/replica/trees.ts'
 import { openLmdbStorage, type Storage } from '../../../packages/dht/storage/src/index.ts'
@@ -84,7 +87,9 @@ async function fill(storage: Storage, keys: number, tombstones: number): Promise
   const now = Date.now()
   await repeat(keys + tombstones, IN_FLIGHT, (number) => {
     const record =
-      number < keys ? liveRecord(number, number / keys, now) : tombstone((number - keys) / tombstones, now)
+      number < keys
+        ? liveRecord(number, number / keys, now)
+        : tombstone((number - keys) / tombstones, now)
     return new Promise<unknown>((stored, reject) =>
       replica.write(
         keyOf(number),
@@ -99,12 +104,15 @@ async function fill(storage: Storage, keys: number, tombstones: number): Promise
 function liveRecord(number: number, share: number, now: number): ObjectRecord {
   const plain = valueAt(Math.round(now - share * graceMs))
   if (isPlain(number)) return recordOf(plain)
-  if (number % KINDS === 0) return recordOf({ ...plain, expiresAt: plain.writtenAt + graceMs - OVERDUE_MS })
+  if (number % KINDS === 0)
+    return recordOf({ ...plain, expiresAt: plain.writtenAt + graceMs - OVERDUE_MS })
   return recordOf({
     ...plain,
     code: { source: SOURCE, hash: sha256(SOURCE), handlers: ['onTimer'] },
     state: encodeValue({ ticks: 0 }),
-    timers: [{ name: 'daily', due: Math.round(now + share * TIMER_MS), every: TIMER_MS, on: 'primary' }]
+    timers: [
+      { name: 'daily', due: Math.round(now + share * TIMER_MS), every: TIMER_MS, on: 'primary' }
+    ]
   })
 }
 

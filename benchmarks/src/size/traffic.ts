@@ -37,7 +37,8 @@ let written = 0
 function nextRequest(keys: number): Request {
   const kind = prng.next()
   if (kind < 0.1) return ['POST', `/v1/classes/session/${prng.below(keys)}/touch`, []]
-  if (kind < 0.3) return ['PUT', pathOf(-++written), { value: VALUE, ...(kind < 0.2 && { ttl: '10s' }) }]
+  if (kind < 0.3)
+    return ['PUT', pathOf(-++written), { value: VALUE, ...(kind < 0.2 && { ttl: '10s' }) }]
   let number = prng.below(keys)
   while (!isPlain(number)) number = prng.below(keys)
   return ['GET', pathOf(number)]

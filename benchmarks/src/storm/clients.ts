@@ -5,7 +5,8 @@ import { PATIENCE_MS } from './plan.ts'
 import type { Request } from './workloads.ts'
 
 export type Outcome =
-  { readonly kind: 'answered'; readonly body: string } | { readonly kind: 'failed'; readonly code: string }
+  | { readonly kind: 'answered'; readonly body: string }
+  | { readonly kind: 'failed'; readonly code: string }
 
 /** This status is a success too: the response has concurrent versions. */
 const SIBLINGS = 300

@@ -58,7 +58,8 @@ async function startHalley(setup: Setup, opened: AsyncDisposableStack): Promise<
   await Promise.all(Array.from({ length: setup.nodes - 1 }, (_, at) => start(at + 1)))
   const peers = Math.min(MIN_PEERS, setup.nodes - 1)
   for (const { http } of members) await until(() => hasPeers(http, peers), `${http} to join`)
-  if (setup.workload === 'class') await deploy(members[0]!.http, 'note', await classCode(NOTE_CLASS))
+  if (setup.workload === 'class')
+    await deploy(members[0]!.http, 'note', await classCode(NOTE_CLASS))
   return { members, start }
 }
 

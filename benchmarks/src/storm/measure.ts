@@ -30,7 +30,10 @@ interface Running {
   readonly opened: AsyncDisposableStack
 }
 
-export async function measureRows(names: readonly string[], plan: Plan): Promise<Record<string, RowResult>> {
+export async function measureRows(
+  names: readonly string[],
+  plan: Plan
+): Promise<Record<string, RowResult>> {
   const cores = names.some((name) => ROWS[name]!.hasAllCores) ? undefined : divide(ownAffinity())
   const about = { at: new Date().toISOString(), isPinned: cores !== undefined }
   const results: Record<string, RowResult> = {}
@@ -39,7 +42,11 @@ export async function measureRows(names: readonly string[], plan: Plan): Promise
   all.defer(() => pin(process.pid, cores?.all))
 
   /** A row that fails drops out, and the others continue. */
-  const step = async (name: string, what: string, act: (row: Running) => Promise<unknown>): Promise<void> => {
+  const step = async (
+    name: string,
+    what: string,
+    act: (row: Running) => Promise<unknown>
+  ): Promise<void> => {
     const row = running.get(name)
     if (row === undefined) return
     try {
@@ -59,7 +66,11 @@ export async function measureRows(names: readonly string[], plan: Plan): Promise
     const opened = all.use(new AsyncDisposableStack())
     results[name] = result
     try {
-      running.set(name, { subject: await Subject.start(ROWS[name]!, plan, cores, opened), result, opened })
+      running.set(name, {
+        subject: await Subject.start(ROWS[name]!, plan, cores, opened),
+        result,
+        opened
+      })
     } catch (error) {
       fail(name, error)
       await opened.disposeAsync()

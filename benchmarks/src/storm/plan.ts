@@ -30,7 +30,12 @@ export const ROWS: Readonly<Record<string, Row>> = {
   class5: { ...FIVE, title: '5 nodes, an ordered class', workload: 'class' },
   values20: { ...TWENTY, title: '20 nodes, values', events: ['pause', 'surge'] },
   ring20: { ...TWENTY, title: '20 nodes in a ring, values', flags: ['--placement', 'ring'] },
-  etcd5: { ...FIVE, title: '5 nodes of etcd', workload: 'etcd', events: ['pause', 'restart', 'surge'] },
+  etcd5: {
+    ...FIVE,
+    title: '5 nodes of etcd',
+    workload: 'etcd',
+    events: ['pause', 'restart', 'surge']
+  },
   open5: { ...FIVE, title: '5 nodes without a secret, values', isOpen: true, isOptional: true },
   values50: {
     title: '50 nodes of which 5 are paused, values',
@@ -76,9 +81,14 @@ export const SHORT: Plan = {
 }
 
 /** Which row undergoes which event, in order. A join is measured once, because a second one would find a larger cluster. */
-export function turnsOf(names: readonly string[], rounds: number): { name: string; event: EventName }[] {
+export function turnsOf(
+  names: readonly string[],
+  rounds: number
+): { name: string; event: EventName }[] {
   return EVENT_NAMES.flatMap((event) => {
-    const round = names.filter((name) => ROWS[name]!.events.includes(event)).map((name) => ({ name, event }))
+    const round = names
+      .filter((name) => ROWS[name]!.events.includes(event))
+      .map((name) => ({ name, event }))
     return Array.from({ length: event === 'join' ? 1 : rounds }, () => round).flat()
   })
 }

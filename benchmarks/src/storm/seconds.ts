@@ -19,20 +19,25 @@ export interface Figures {
   readonly failures: Readonly<Record<string, number>>
 }
 
-const timelyIn = ({ latenciesMs }: Second): number => latenciesMs.filter((ms) => ms <= TIMELY_MS).length
+const timelyIn = ({ latenciesMs }: Second): number =>
+  latenciesMs.filter((ms) => ms <= TIMELY_MS).length
 
 export const isHealthy = (second: Second): boolean => timelyIn(second) >= 0.99 * second.sent
 
 export const isSettled = ({ sent, latenciesMs, failures }: Second): boolean =>
   latenciesMs.length + failures.length === sent
 
-export const percentOf = (second: Second): number => Math.floor((100 * timelyIn(second)) / second.sent)
+export const percentOf = (second: Second): number =>
+  Math.floor((100 * timelyIn(second)) / second.sent)
 
 export function figuresOf(seconds: readonly Second[]): Figures {
   const codes = seconds.flatMap((second) => second.failures)
   const failures: Record<string, number> = {}
   for (const code of codes) failures[code] = (failures[code] ?? 0) + 1
-  const latencies = [...seconds.flatMap((second) => second.latenciesMs), ...codes.map(() => Infinity)]
+  const latencies = [
+    ...seconds.flatMap((second) => second.latenciesMs),
+    ...codes.map(() => Infinity)
+  ]
   const latencyAt = (share: number): number | 'failed' => {
     const ms = quantile(latencies, share)
     return ms === Infinity ? 'failed' : figure(ms)

@@ -45,7 +45,9 @@ export class Subject {
     await pin(process.pid, cores?.all)
     const cluster = await startCluster(row, opened)
     await pin(process.pid, cores?.clients)
-    const clients = opened.use(new Clients(cluster.members.slice(0, -row.victims).map(({ http }) => http)))
+    const clients = opened.use(
+      new Clients(cluster.members.slice(0, -row.victims).map(({ http }) => http))
+    )
     await createKeys(plan.keys, workload, clients)
     await moveTo(cluster, cores?.clients)
     const canaries = opened.use(new Canaries(clients, workload))
@@ -75,7 +77,8 @@ export class Subject {
   async undergo(event: EventName, peak: number): Promise<EventResult> {
     const { row, plan, cores, cluster } = this.#parts
     // Losing the leader would be another event, so the member that fails is always a follower.
-    if (row.workload === 'etcd') await eventually(() => makeLeader(cluster.members.map(({ http }) => http)))
+    if (row.workload === 'etcd')
+      await eventually(() => makeLeader(cluster.members.map(({ http }) => http)))
     return this.#on(cores?.nodes, async () => {
       using traffic = new Traffic(peak / 2, () => this.#request())
       await setTimeout(LEAD_IN_MS)
@@ -119,7 +122,11 @@ async function moveTo({ members }: Cluster, cores: string | undefined): Promise<
   for (const member of members) await pin(pidOf(member), cores)
 }
 
-function createKeys(keys: number, { write, create = write }: Workload, clients: Clients): Promise<void> {
+function createKeys(
+  keys: number,
+  { write, create = write }: Workload,
+  clients: Clients
+): Promise<void> {
   return repeat(keys, IN_FLIGHT, (at) =>
     eventually(async () => {
       const outcome = await clients.ask(create(`k${at}`), CREATION_MS)

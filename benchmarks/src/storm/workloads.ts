@@ -31,7 +31,11 @@ export const NOTE_CLASS = `export default class Note {
 }`
 
 const get = (key: string): Request => ({ method: 'GET', path: `/v1/objects/${key}` })
-const put = (key: string, body: object): Request => ({ method: 'PUT', path: `/v1/objects/${key}`, body })
+const put = (key: string, body: object): Request => ({
+  method: 'PUT',
+  path: `/v1/objects/${key}`,
+  body
+})
 const post = (path: string, body: object): Request => ({ method: 'POST', path, body })
 
 export type Workloads = Readonly<Record<'values' | 'objects' | 'class' | 'etcd', Workload>>

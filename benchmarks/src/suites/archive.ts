@@ -21,11 +21,16 @@ interface Cost {
   readonly cpuMsPerMegabyte: number
 }
 
-export type ArchiveResult = Record<(typeof TASKS)[number], Record<'halley' | 'rclone', Medians<keyof Cost>>>
+export type ArchiveResult = Record<
+  (typeof TASKS)[number],
+  Record<'halley' | 'rclone', Medians<keyof Cost>>
+>
 
 export async function bench(_input?: string, isShort = false): Promise<ArchiveResult> {
   if (!isInstalled('restic') || !isInstalled('rclone'))
-    throw new RangeError('This suite needs restic and rclone. Debian has them in packages of these names.')
+    throw new RangeError(
+      'This suite needs restic and rclone. Debian has them in packages of these names.'
+    )
   const [rounds, megabytes] = isShort ? [1, 5] : [ROUNDS, MEGABYTES]
   await using temporary = await temporaryFolder()
   const folder = temporary.path
@@ -48,7 +53,13 @@ export async function bench(_input?: string, isShort = false): Promise<ArchiveRe
   const machines = [first, await start('b', first.bootstrap), await start('c', first.bootstrap)]
   const halley = serverOf(first.address, ...machines.map(({ program }) => program))
   const address = `127.0.0.1:${await freePort()}`
-  const served = programs.start('rclone', ['serve', 'restic', '--addr', address, join(folder, 'rclone')])
+  const served = programs.start('rclone', [
+    'serve',
+    'restic',
+    '--addr',
+    address,
+    join(folder, 'rclone')
+  ])
   const rclone = serverOf(address, served)
   await eventually(() => fetch(`http://${address}`))
   for (const { restic } of [halley, rclone]) await restic('init')
@@ -74,12 +85,24 @@ export function show(result: ArchiveResult): string {
   const rows = TASKS.map((task) => {
     const { halley, rclone } = result[task]
     const both = (name: keyof Cost) => [showMedian(halley, name), showMedian(rclone, name)]
-    return [task, ...both('seconds'), ratio(halley.seconds, rclone.seconds), ...both('cpuMsPerMegabyte')]
+    return [
+      task,
+      ...both('seconds'),
+      ratio(halley.seconds, rclone.seconds),
+      ...both('cpuMsPerMegabyte')
+    ]
   })
   return [
     `restic backs up and restores ${MEGABYTES} MB of random bytes. Each figure is the median of ${ROUNDS} rounds. The [archive](../../examples/archive/README.md) keeps three copies, and its three nodes share the cores with restic. \`rclone serve restic\` keeps one.`,
     table(
-      ['', 'Halley, s', 'rclone, s', 'times as long', 'Halley, ms of CPU per MB', 'rclone, ms of CPU per MB'],
+      [
+        '',
+        'Halley, s',
+        'rclone, s',
+        'times as long',
+        'Halley, ms of CPU per MB',
+        'rclone, ms of CPU per MB'
+      ],
       rows
     )
   ].join('\n\n')

@@ -46,7 +46,11 @@ export class Client {
   static async open(): Promise<Client> {
     const sockets = Array.from({ length: SOCKETS }, () =>
       // Without its own lookup, each packet would wait for the resolver of the system.
-      createSocket({ type: 'udp4', recvBufferSize: 1 << 22, lookup: (at, _, done) => done(null, at, 4) })
+      createSocket({
+        type: 'udp4',
+        recvBufferSize: 1 << 22,
+        lookup: (at, _, done) => done(null, at, 4)
+      })
     )
     // With that lookup, a socket may be listening before `bind` returns.
     const listening = sockets.map((socket) => once(socket, 'listening'))
@@ -76,7 +80,8 @@ export class Client {
     for (const begun = performance.now(); answers.size < SOCKETS; await pause(POLL_MS)) {
       if (performance.now() - begun > 5 * LOST_MS) throw new Error('the gateway does not answer')
       for (const [at, socket] of this.#sockets.entries())
-        if (!answers.has(at)) socket.send(Buffer.from(kind.ask(FIRST_OF_ALL + at, at)), kind.port, HOST)
+        if (!answers.has(at))
+          socket.send(Buffer.from(kind.ask(FIRST_OF_ALL + at, at)), kind.port, HOST)
     }
     return this.#sockets.map((_, at) => answers.get(at) as Buffer)
   }
@@ -103,7 +108,12 @@ export class Client {
   }
 
   /** Keeps a fixed number of requests in flight for a while. @param drains also waits for the last answers, whose CPU time is then counted */
-  async flood(kind: RequestKind, inFlight: number, seconds: number, drains = false): Promise<Answered> {
+  async flood(
+    kind: RequestKind,
+    inFlight: number,
+    seconds: number,
+    drains = false
+  ): Promise<Answered> {
     const latencies: number[] = []
     const faults: Record<string, number> = {}
     let lost = 0
@@ -249,7 +259,11 @@ export function peerQueries(port: number, swarms?: Swarms): RequestKind {
   return {
     port,
     ask: (transaction) =>
-      dhtQuery(transaction, 'get_peers', swarms?.hashes[randomInt(swarms.hashes.length)] ?? randomBytes(20)),
+      dhtQuery(
+        transaction,
+        'get_peers',
+        swarms?.hashes[randomInt(swarms.hashes.length)] ?? randomBytes(20)
+      ),
     read: (packet) => {
       const [, id, type] = endOf(packet)
       if (id === undefined || type === 'q') return undefined

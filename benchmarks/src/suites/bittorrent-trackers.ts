@@ -25,7 +25,14 @@ const SETTLE_MS = 4_000
 export const WANTED_PEERS = 50
 /** An answer waits for its batch, so Halley needs many requests in flight. More would overflow the socket buffers of the others. */
 export const IN_FLIGHT = { halley: 3_000, queries: 1_000, others: 128 }
-const GATEWAY = ['--tracker', '127.0.0.1:0', '--bittorrent', '127.0.0.1:0', '--announce-rate-all', '1000000']
+const GATEWAY = [
+  '--tracker',
+  '127.0.0.1:0',
+  '--bittorrent',
+  '127.0.0.1:0',
+  '--announce-rate-all',
+  '1000000'
+]
 export const OPENTRACKER = 'opentracker'
 
 export interface Contender {
@@ -45,11 +52,18 @@ export function swarmsOf(length: number, peers: number): Swarms {
 /** `contenders` are all trackers, of which the first is `durable`. @param stack ends them @param swarms all that will be announced */
 export async function startTrackers(stack: AsyncDisposableStack, swarms: readonly Swarms[]) {
   const folderIn = async (parent: string) => stack.use(await temporaryFolder(parent)).path
-  const startNetwork = async (system: string, parent: string, size: number, quorum: readonly string[]) => {
+  const startNetwork = async (
+    system: string,
+    parent: string,
+    size: number,
+    quorum: readonly string[]
+  ) => {
     const nodes: HalleyProgram[] = []
     while (nodes.length < size) {
       const options = [...quorum, ...(nodes.length === 0 ? GATEWAY : [])]
-      nodes.push(stack.use(await startHalley(await folderIn(parent), nodes[0]?.addresses ?? [], options)))
+      nodes.push(
+        stack.use(await startHalley(await folderIn(parent), nodes[0]?.addresses ?? [], options))
+      )
     }
     const gateway = nodes[0] as HalleyProgram
     const [port, pids] = [portOf(gateway.bittorrent?.tracker), nodes.map(({ pid }) => pid)]
@@ -102,7 +116,12 @@ async function startOpentracker(
   const place = ['-i', '127.0.0.1', '-p', `${port}`, '-P', `${port}`]
   const words = [...place, '-d', folder, '-u', 'nobody', '-w', 'list']
   const program = programs.start(OPENTRACKER, words, { stderr: 'inherit' })
-  return { system: OPENTRACKER, port, pids: [program.child.pid as number], inFlight: IN_FLIGHT.others }
+  return {
+    system: OPENTRACKER,
+    port,
+    pids: [program.child.pid as number],
+    inFlight: IN_FLIGHT.others
+  }
 }
 
 /** Connects to the tracker, and announces all peers once. On a busy machine, a new gateway may answer nothing for a whole flood. */

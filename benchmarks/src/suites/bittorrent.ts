@@ -43,7 +43,11 @@ export interface BittorrentResult {
   readonly seconds: number
   readonly cases: readonly BittorrentCase[]
   /** Of the durable gateway, after the last announcement. */
-  readonly memory: { readonly peers: number; readonly residentMb: number; readonly anonymousMb: number }
+  readonly memory: {
+    readonly peers: number
+    readonly residentMb: number
+    readonly anonymousMb: number
+  }
 }
 
 export async function bench(_input?: string, isShort = false): Promise<BittorrentResult> {
@@ -73,7 +77,9 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
   await ask(`${api}/settings`, 'POST', { joinDht: true })
   const kind = peerQueries(portOf(durable.gateway.bittorrent?.mainline[0]), few)
   await client.flood(kind, 100, 1)
-  cases.push(...(await measure('`get_peers`, joined', [{ ...durable, kind, inFlight: IN_FLIGHT.queries }])))
+  cases.push(
+    ...(await measure('`get_peers`, joined', [{ ...durable, kind, inFlight: IN_FLIGHT.queries }]))
+  )
   return { rounds, seconds, cases, memory }
 }
 
@@ -85,7 +91,13 @@ async function runRound(client: Client, { kind, inFlight, pids }: Trial, seconds
   const answered = await client.flood(kind, inFlight, seconds)
   const { length } = answered.latencies
   const [gateway = 0, others = 0] = cpu().map((after, at) => (1e6 * (after - before[at]!)) / length)
-  return { ...answered, perSecond: length / answered.seconds, failures: answered.faults, gateway, others }
+  return {
+    ...answered,
+    perSecond: length / answered.seconds,
+    failures: answered.faults,
+    gateway,
+    others
+  }
 }
 
 function summary(what: string, system: string, rounds: readonly Round[]): BittorrentCase {

@@ -45,7 +45,8 @@ export function choose(input = '') {
   const needed = [PLAIN, ...rows, ...rows.map((name) => ROWS[name]!.beside)]
   return {
     rows: Object.keys(ROWS).filter((name) => rows.length === 0 || needed.includes(name)),
-    interfaces: named.length > 0 ? named : NAMES.filter((name) => name !== 'etcd' || isInstalled('etcd'))
+    interfaces:
+      named.length > 0 ? named : NAMES.filter((name) => name !== 'etcd' || isInstalled('etcd'))
   }
 }
 
@@ -74,7 +75,8 @@ export async function bench(input?: string, isShort = false): Promise<BreadthRes
       })
       ms[through] = (await measure(sides, pace)).map(figure) as [number, number]
     }
-    if (Object.keys(ms).length > 0) result[name] = { what, size, work, ms, ...(beside && { beside }) }
+    if (Object.keys(ms).length > 0)
+      result[name] = { what, size, work, ms, ...(beside && { beside }) }
     process.stderr.write(`${name} ${JSON.stringify(ms)}\n`)
   }
   return result
@@ -95,7 +97,9 @@ function multipleOf(line: Line, result: BreadthResult): string {
   // The start of a command would hide the other interfaces.
   const compared = ours.length > 1 ? ours.filter((name) => name !== 'command') : ours
   if (compared.length === 0) return ''
-  const multiples = compared.map((name) => ratio(line.ms[name]![1], etcd?.[1] ?? result[PLAIN]!.ms[name]![0]))
+  const multiples = compared.map((name) =>
+    ratio(line.ms[name]![1], etcd?.[1] ?? result[PLAIN]!.ms[name]![0])
+  )
   return `${count(Math.max(...multiples))} × ${etcd === undefined ? 'set' : 'etcd'}`
 }
 

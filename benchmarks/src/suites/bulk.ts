@@ -64,7 +64,12 @@ async function measureHalley(nodes: number, entries: Entries): Promise<Costs> {
   const pathOf = (name: string): string => join(folder.path, name)
   const measure = (network: Nodes, ...words: string[]) =>
     costOf(network.pids, entries, async () => {
-      const { code, out, err } = await network.processes.run(...words, '--json', '--node', network.url())
+      const { code, out, err } = await network.processes.run(
+        ...words,
+        '--json',
+        '--node',
+        network.url()
+      )
       assert.equal(code, 0, err)
       const { imported, objects } = JSON.parse(out)
       assert.equal(imported ?? objects, entries.length)
@@ -90,8 +95,12 @@ async function measureHalley(nodes: number, entries: Entries): Promise<Costs> {
 async function measureEtcd(nodes: number, entries: Entries): Promise<Costs> {
   await using stack = new AsyncDisposableStack()
   const { path } = stack.use(await temporaryFolder())
-  const { urls, pids } = stack.adopt(await startEtcd({ nodes, rttMs: 0 }, path), (one) => one.stop())
-  const puts = entries.map(({ key, value }) => ({ requestPut: { key: btoa(key), value: btoa(value) } }))
+  const { urls, pids } = stack.adopt(await startEtcd({ nodes, rttMs: 0 }, path), (one) =>
+    one.stop()
+  )
+  const puts = entries.map(({ key, value }) => ({
+    requestPut: { key: btoa(key), value: btoa(value) }
+  }))
   const load = await costOf(pids, entries, async () => {
     for (let at = 0; at < puts.length; at += TRANSACTION) {
       const body = JSON.stringify({ success: puts.slice(at, at + TRANSACTION) })
@@ -100,8 +109,15 @@ async function measureEtcd(nodes: number, entries: Entries): Promise<Costs> {
     }
   })
   const dump = await costOf(pids, entries, async () => {
-    const flags = [`--endpoints=${urls[0]}`, '--command-timeout=100s', '--prefix', '--write-out=json']
-    const { stdout } = await promisify(execFile)('etcdctl', ['get', 'user', ...flags], { maxBuffer: 2 ** 28 })
+    const flags = [
+      `--endpoints=${urls[0]}`,
+      '--command-timeout=100s',
+      '--prefix',
+      '--write-out=json'
+    ]
+    const { stdout } = await promisify(execFile)('etcdctl', ['get', 'user', ...flags], {
+      maxBuffer: 2 ** 28
+    })
     assert.equal(JSON.parse(stdout).kvs.length, entries.length)
   })
   return { import: load, restore: load, export: dump }

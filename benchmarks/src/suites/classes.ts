@@ -35,7 +35,9 @@ export const bench = repeated(async (input, isShort): Promise<ClassesResult> => 
   using opened = new DisposableStack()
   const urls = NAMES.map(cluster.url)
   // Each client begins at another node, and knows all.
-  const clients = urls.map((_, at) => createClient({ nodes: [...urls.slice(at), ...urls.slice(0, at)] }))
+  const clients = urls.map((_, at) =>
+    createClient({ nodes: [...urls.slice(at), ...urls.slice(0, at)] })
+  )
   for (const client of clients) opened.defer(() => client.close())
   await deployEdition(cluster, 1)
   await cluster.healthy()
@@ -62,7 +64,9 @@ async function rollOut(
       tally.longestMs = Math.max(tally.longestMs, Math.round(performance.now() - begun))
     }
   }
-  const loads = Array.from({ length: LOAD }, (_, at) => load(clients[at % clients.length] as Client))
+  const loads = Array.from({ length: LOAD }, (_, at) =>
+    load(clients[at % clients.length] as Client)
+  )
   const begun = performance.now()
   await deployEdition(cluster, 2)
   await setTimeout(2_000)
@@ -70,7 +74,8 @@ async function rollOut(
   await setTimeout(SPLIT_MS)
   await cluster.proxies.between(['a'], ['b', 'c'], {})
   const isSwept = async (): Promise<boolean> =>
-    (await ask<{ classes: ClassStatus[] }>(`${cluster.url('b')}/v1/classes`)).classes[0]?.state === 'current'
+    (await ask<{ classes: ClassStatus[] }>(`${cluster.url('b')}/v1/classes`)).classes[0]?.state ===
+    'current'
   while (!(await isSwept())) await setTimeout(1_000)
   const seconds = figure((performance.now() - begun) / 1_000)
   isOver = true

@@ -87,7 +87,8 @@ async function compare(
   load: Load,
   plan: typeof FULL
 ): Promise<Omit<Line, 'version'>[]> {
-  const memory = (): number[] => contenders.map(({ pids }) => usageOf(pids).residentBytes / 1e6 / pids.length)
+  const memory = (): number[] =>
+    contenders.map(({ pids }) => usageOf(pids).residentBytes / 1e6 / pids.length)
   await setTimeout(plan.settledMs)
   const idle = memory()
   const trials = []
@@ -125,7 +126,10 @@ export function show(result: CompareResult): string {
   ].join('\n\n')
 }
 
-function cellsOf({ version, warmingUs, cpuUs, idleMb, loadedMb }: Line, baseline: Line): (string | number)[] {
+function cellsOf(
+  { version, warmingUs, cpuUs, idleMb, loadedMb }: Line,
+  baseline: Line
+): (string | number)[] {
   const ratios = cpuUs.map((own, round) => own / (baseline.cpuUs[round] as number))
   const ratioAt = (share: number): string => quantile(ratios, share).toFixed(2)
   return [

@@ -63,7 +63,10 @@ export async function bench(input?: string, isShort = false): Promise<CountersRe
 }
 
 /** @param words the arguments of counters/main.ts */
-export async function runContenders(words: readonly string[], isShort: boolean): Promise<CountersResult> {
+export async function runContenders(
+  words: readonly string[],
+  isShort: boolean
+): Promise<CountersResult> {
   if (!isInstalled('wrk') || !isInstalled('etcd'))
     throw new RangeError(
       'This suite needs wrk and etcd. Debian has them in the packages wrk and etcd-server.'
@@ -91,12 +94,23 @@ function showCosts(costs: readonly Cost[]): string[] {
   for (const { name, halley, peer } of costs) {
     const { title, nodes } = CASES[name] as Case
     if (peer === undefined) {
-      alone.push([title, ...cells(halley), figure((halley.cpuUs * halley.perSecond) / 1e6), halley.failed])
+      alone.push([
+        title,
+        ...cells(halley),
+        figure((halley.cpuUs * halley.perSecond) / 1e6),
+        halley.failed
+      ])
       continue
     }
     const ours = withCold(cells(halley), halley.coldPerSecond)
     const theirs = [nodes === 1 ? 'workerd' : 'etcd', ...withCold(cells(peer), peer.coldPerSecond)]
-    compared.push([title, ...ours, ...theirs, ratio(peer.cpuUs, halley.cpuUs), halley.failed + peer.failed])
+    compared.push([
+      title,
+      ...ours,
+      ...theirs,
+      ratio(peer.cpuUs, halley.cpuUs),
+      halley.failed + peer.failed
+    ])
     if (halley.commits !== undefined)
       work.push([title, ...WORK.map((name) => showMedian(halley as Required<Figures>, name))])
   }

@@ -125,7 +125,12 @@ async function create(
     onUpdate({ n }) { ${update} }
   }`
   const { coordinator } = await (nodes[0] as HalleyNode).deploy(key, { code })
-  return { key, node: nodes.find(({ id }) => id === coordinator) as HalleyNode, entries, micros: [] }
+  return {
+    key,
+    node: nodes.find(({ id }) => id === coordinator) as HalleyNode,
+    entries,
+    micros: []
+  }
 }
 
 export function show(rows: readonly CrdtRow[]): string {

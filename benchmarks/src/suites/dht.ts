@@ -1,6 +1,13 @@
 // The comparison of peers.ts in larger networks. Starting them takes long, so only the hash tables take part.
 import { showMedian, table } from '../figures.ts'
-import { bench as benchPeers, IN_FLIGHT, type OneSize, type PeersResult, rowOf, tableOf } from './peers.ts'
+import {
+  bench as benchPeers,
+  IN_FLIGHT,
+  type OneSize,
+  type PeersResult,
+  rowOf,
+  tableOf
+} from './peers.ts'
 
 const NODES = 20
 const SYSTEMS = ['halley', 'kad-dht', 'hyperdht', 'bittorrent-dht', 'opendht']
@@ -18,7 +25,9 @@ export function show({ networks, rounds }: PeersResult): string {
 
 function cpuOf({ rows }: OneSize): string {
   const cellsOf = (step: string) =>
-    SYSTEMS.map((name) => rowOf(rows, name, step, IN_FLIGHT[0])).map((row) => row && showMedian(row, 'cpuMs'))
+    SYSTEMS.map((name) => rowOf(rows, name, step, IN_FLIGHT[0])).map(
+      (row) => row && showMedian(row, 'cpuMs')
+    )
   return table(
     ['CPU of all nodes, ms', ...SYSTEMS],
     ['get', 'put'].map((step) => [`a lone ${step}`, ...cellsOf(step)])

@@ -79,7 +79,11 @@ async function duel(sides: readonly Side[], row: Row): Promise<Line[]> {
   return lines
 }
 
-async function start({ name, launcher }: Side, row: Row, opened: AsyncDisposableStack): Promise<Contender> {
+async function start(
+  { name, launcher }: Side,
+  row: Row,
+  opened: AsyncDisposableStack
+): Promise<Contender> {
   const { settings } = row
   const workload = launcher === undefined ? ETCD : row.workload
   const { members } = await startCluster(
@@ -135,7 +139,9 @@ function microsEach(windows: readonly Window[]): number {
 
 /** The 95 % interval of a gain, by the jackknife: it shows how much the gain depends on any one window. */
 function intervalOf(baseline: readonly Window[], own: readonly Window[]): number {
-  const gains = own.map((_, at) => microsEach(baseline.toSpliced(at, 1)) / microsEach(own.toSpliced(at, 1)))
+  const gains = own.map(
+    (_, at) => microsEach(baseline.toSpliced(at, 1)) / microsEach(own.toSpliced(at, 1))
+  )
   const squares = sum(gains.map((gain) => (gain - mean(gains)) ** 2))
   return T_95 * Math.sqrt((squares * (own.length - 1)) / own.length)
 }
@@ -148,7 +154,14 @@ export function show(result: DuelResult): string {
       const rate = sum(windows.map(({ answered }) => answered)) / settings.seconds
       const gain = microsEach(baseline) / microsEach(windows)
       const shownGain = `${gain.toFixed(2)} ±${intervalOf(baseline, windows).toFixed(2)}`
-      return [side, figure(rate), figure(microsEach(windows)), shownGain, residentMb, failed(failures)]
+      return [
+        side,
+        figure(rate),
+        figure(microsEach(windows)),
+        shownGain,
+        residentMb,
+        failed(failures)
+      ]
     })
     const used = Object.entries(settings).map(([name, value]) => `${name}=${value}`)
     return `${table([title, ...heads], rows)}\n\n${used.join(',')}`

@@ -34,7 +34,8 @@ type Started = Medians<'upMs' | 'answersMs'>
 
 export async function bench(input = '1000000', isShort = false): Promise<FootprintResult> {
   const objects = isShort ? 1_000 : Number(input)
-  if (!Number.isInteger(objects) || objects < 1) throw new RangeError(`${input} is not a number of objects`)
+  if (!Number.isInteger(objects) || objects < 1)
+    throw new RangeError(`${input} is not a number of objects`)
   const shorter = isShort ? 0.05 : 1
   const idle = await watchIdle(shorter)
   await using folder = await temporaryFolder()

@@ -35,9 +35,14 @@ interface Engine {
 export async function bench(_input?: string, isShort = false): Promise<HandlersRow[]> {
   const quickjs = await getQuickJS()
   await using opened = new AsyncDisposableStack()
-  const open = async (workers: number) => opened.adopt(await createSandbox({ workers }), (one) => one.close())
+  const open = async (workers: number) =>
+    opened.adopt(await createSandbox({ workers }), (one) => one.close())
   const engines: readonly Engine[] = [
-    { name: PLAIN, handlers: ['null handler', 'greeting'], run: (handler) => runPlain(quickjs, handler) },
+    {
+      name: PLAIN,
+      handlers: ['null handler', 'greeting'],
+      run: (handler) => runPlain(quickjs, handler)
+    },
     sandboxed("sandbox, in the caller's thread", await open(0), 1),
     sandboxed(`sandbox, in a worker, ${IN_FLIGHT} in flight`, await open(1), IN_FLIGHT)
   ]
@@ -69,13 +74,19 @@ function sandboxed(name: string, sandbox: Sandbox, inFlight: number): Engine {
   const event = { type: 'get', caller: CALLER, time: 1_767_323_045_000, seed: 'seed' } as const
   const invokeInTurn = async (handler: Handler): Promise<void> => {
     for (let at = 0; at < IN_FLIGHT / inFlight; at++) {
-      const outcome = await sandbox.invoke({ code: CODE[handler], event, state: STATE, local: { gets: 1 } })
+      const outcome = await sandbox.invoke({
+        code: CODE[handler],
+        event,
+        state: STATE,
+        local: { gets: 1 }
+      })
       const code = outcome.ok ? undefined : outcome.error.code
       if (code !== (handler === 'endless loop' ? 'INSTRUCTIONS_EXCEEDED' : undefined))
         throw new Error(`the ${handler} ended with ${code}`)
     }
   }
-  const run = (handler: Handler) => Promise.all(Array.from({ length: inFlight }, () => invokeInTurn(handler)))
+  const run = (handler: Handler) =>
+    Promise.all(Array.from({ length: inFlight }, () => invokeInTurn(handler)))
   return { name, handlers: ['null handler', 'greeting', 'endless loop'], run }
 }
 

@@ -35,7 +35,11 @@ export interface Tally {
 }
 
 export function headersOf(address: string, token = TOKENS.page): Record<string, string> {
-  return { authorization: `Bearer ${token}`, 'content-type': 'application/json', 'x-forwarded-for': address }
+  return {
+    authorization: `Bearer ${token}`,
+    'content-type': 'application/json',
+    'x-forwarded-for': address
+  }
 }
 
 /** Each property has a name of its own, which is the most expensive input. */
@@ -58,11 +62,16 @@ function ownedPut(): { readonly path: string; readonly body: string } {
 /** Begins a flood. Returns a function that ends it. */
 function begin(url: string, flood: Flood): () => Promise<Tally> {
   const address = `10.2.0.${Object.keys(FLOODS).indexOf(flood)}`
-  const [client, stopped, tally] = [httpClient(url), new AbortController(), { taken: 0, refused: 0 }]
+  const [client, stopped, tally] = [
+    httpClient(url),
+    new AbortController(),
+    { taken: 0, refused: 0 }
+  ]
   const call = (method: string, args: readonly unknown[]) => {
     const body = JSON.stringify(args)
     return async (at: number) =>
-      (await client.ask('POST', `/v1/classes/seats/own-${at}/${method}`, body, headersOf(address))).status
+      (await client.ask('POST', `/v1/classes/seats/own-${at}/${method}`, body, headersOf(address)))
+        .status
   }
   const watch = async (at: number): Promise<number> => {
     const path = `/v1/classes/seats/own-0/search?args=[${4_000 + at}]`

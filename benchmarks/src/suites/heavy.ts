@@ -102,14 +102,19 @@ export const bench = repeated(async (_input, isShort): Promise<HeavyResult> => {
   const sorts = isShort ? 2 : 10
   await latenciesDuring(worker('long').sort(RECORDS), short)
   const sortMs = await cpuMs(sorts, () => worker('long').sort(RECORDS))
-  const alone = await latenciesDuring(cpuMs(100 * sorts, short), () => worker('other').add(SHORT_ROUNDS))
+  const alone = await latenciesDuring(cpuMs(100 * sorts, short), () =>
+    worker('other').add(SHORT_ROUNDS)
+  )
   const loops = Array.from({ length: isShort ? 4 : LOOPS }, (_, at) => worker(`loop ${at}`).loop())
   const besideLoops = await latenciesDuring(Promise.allSettled(loops), short)
   const typing = await measureTyping(client, cpuMs, isShort ? 300 : 3_000)
   return { sortMs, alone, besideLoops, ...typing }
 })
 
-async function latenciesDuring(work: Promise<unknown>, call: () => Promise<unknown>): Promise<Latencies> {
+async function latenciesDuring(
+  work: Promise<unknown>,
+  call: () => Promise<unknown>
+): Promise<Latencies> {
   const samples = await latenciesOf(call, work)
   return {
     median: figure(median(samples)),
@@ -142,7 +147,14 @@ async function measureTyping(client: Client, cpuMs: CpuMs, keystrokes: number): 
   await notebook('0').edit(refused, 2 * CHARACTERS)
   await press(0)
   const plainMs = await cpuMs(keystrokes, () => notebook('plain').store(refused))
-  return { loadMs, keystrokeMs, alternatingMs, refusalMs, plainMs, rebuilds: builds.size - editors.length }
+  return {
+    loadMs,
+    keystrokeMs,
+    alternatingMs,
+    refusalMs,
+    plainMs,
+    rebuilds: builds.size - editors.length
+  }
 }
 
 /** A client's copy of a document. */

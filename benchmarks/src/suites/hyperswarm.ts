@@ -19,7 +19,10 @@ export interface Plan {
 
 /** The figure of a step that has failed is null. */
 export type Sample = Readonly<
-  Record<'cpuMs' | 'residentMb' | 'roundTrips' | 'firstByteSeconds' | 'recoverySeconds', number | null>
+  Record<
+    'cpuMs' | 'residentMb' | 'roundTrips' | 'firstByteSeconds' | 'recoverySeconds',
+    number | null
+  >
 >
 
 interface Project {
@@ -38,7 +41,11 @@ export interface PairResult {
 }
 
 export async function bench(commit = 'HEAD', isShort = false): Promise<PairResult> {
-  const plan = { rounds: isShort ? 1 : 5, roundTripMs: ROUND_TRIP_MS, offlineMs: isShort ? 1_000 : 40_000 }
+  const plan = {
+    rounds: isShort ? 1 : 5,
+    roundTripMs: ROUND_TRIP_MS,
+    offlineMs: isShort ? 1_000 : 40_000
+  }
   await using folder = await mkdtempDisposable(join(tmpdir(), 'halley-bench-pair-'))
   const projects = await installProjects(folder.path, commit)
   const { program: ours, ...halley } = addProgram(projects.halley, 'halley')

@@ -6,7 +6,16 @@ import { setTimeout } from 'node:timers/promises'
 import type { ClassStatus } from 'halley'
 import type { IndexStatus } from '../../../packages/ordered/class-model/src/index.ts'
 import { classCode } from '../../../test/support/class-code.ts'
-import { count, figure, type Medians, median, mediansOf, quantile, showMedian, table } from '../figures.ts'
+import {
+  count,
+  figure,
+  type Medians,
+  median,
+  mediansOf,
+  quantile,
+  showMedian,
+  table
+} from '../figures.ts'
 import { watch } from '../network/usage.ts'
 import { ask, deploy, startNodes } from '../nodes.ts'
 import { inTurns, latenciesOf, repeat } from '../requests.ts'
@@ -53,12 +62,15 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
     classes: { few: player(BEST), many: player(BEST) }
   })
   const lengths = { few: FEW, many: instances }
-  const playerAt = (at: number, name: string, id: number) => nodes.client(at).object<Player>(name, `p${id}`)
+  const playerAt = (at: number, name: string, id: number) =>
+    nodes.client(at).object<Player>(name, `p${id}`)
   // A score of 0 would change nothing, and so store no instance.
   for (const [name, length] of Object.entries(lengths))
     await repeat(length, AT_ONCE, (at) => playerAt(at, name, at).play(1 + randomInt(SCORES)))
-  const anyOf = (name: keyof typeof lengths, at: number) => playerAt(at, name, randomInt(lengths[name]))
-  const play = (name: keyof typeof lengths) => (at: number) => anyOf(name, at).play(randomInt(SCORES))
+  const anyOf = (name: keyof typeof lengths, at: number) =>
+    playerAt(at, name, randomInt(lengths[name]))
+  const play = (name: keyof typeof lengths) => (at: number) =>
+    anyOf(name, at).play(randomInt(SCORES))
   const page = (name: string) => (at: number) => {
     const queries = nodes.client(at).queries(name)
     return queries.below?.(SCORES / 2 + randomInt(SCORES / 2))
@@ -69,7 +81,9 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
     few: page('few'),
     many: page('many')
   }
-  const ms = await inTurns(turns, reads, async (read) => median(await latenciesOf(read, ROUNDS.requests)))
+  const ms = await inTurns(turns, reads, async (read) =>
+    median(await latenciesOf(read, ROUNDS.requests))
+  )
 
   const p99While = async (work: Promise<unknown>): Promise<number> => {
     const loads = Array.from({ length: LOAD }, () => latenciesOf(play('many'), work))
@@ -77,8 +91,13 @@ export async function bench(input = String(MANY), isShort = false): Promise<Inde
   }
   const built = async (declared: string): Promise<void> => {
     await deploy(nodes.url(), 'many', await classCode(player(declared)))
-    const isReady = ({ state, entries }: IndexStatus): boolean => state === 'ready' && entries === instances
-    while (!(await ask<{ indexes: IndexStatus[] }>(`${nodes.url()}/v1/indexes/many`)).indexes.every(isReady))
+    const isReady = ({ state, entries }: IndexStatus): boolean =>
+      state === 'ready' && entries === instances
+    while (
+      !(await ask<{ indexes: IndexStatus[] }>(`${nodes.url()}/v1/indexes/many`)).indexes.every(
+        isReady
+      )
+    )
       await setTimeout(200)
   }
   const isSwept = async (): Promise<boolean> =>

@@ -98,7 +98,14 @@ export async function* measure(
     if (failure !== 'crashed' && failure !== 'hung') throw error
     console.error(error)
     const { started, seconds } = last
-    yield { system, size: sizes.find((size) => size > last.size)!, started, seconds, figures: {}, failure }
+    yield {
+      system,
+      size: sizes.find((size) => size > last.size)!,
+      started,
+      seconds,
+      figures: {},
+      failure
+    }
   }
 }
 
@@ -111,7 +118,13 @@ async function* grow(system: string, sizes: readonly number[], hasBurst: boolean
   for (const [at, size] of sizes.entries()) {
     const grown = await swarm.call('grow', bootstrap, size, plan.limitMs - startMs)
     startMs += grown.ms
-    const network = { system, size, started: grown.nodes, seconds: figure(startMs / 1_000), figures: {} }
+    const network = {
+      system,
+      size,
+      started: grown.nodes,
+      seconds: figure(startMs / 1_000),
+      figures: {}
+    }
     if (grown.nodes < size) {
       yield network
       return
@@ -174,7 +187,9 @@ async function visitors({ swarm, others, bootstrap, plan, firstKey }: Scene) {
 /** The network serves gets, one at a time, while many nodes join it. Afterwards some of those read the same keys. */
 async function burst({ swarm, others, bootstrap, plan, firstKey }: Scene, keys: number) {
   let burstSeconds: number | undefined
-  const joining = others.call('burst', bootstrap, plan.burst).then(({ ms }) => (burstSeconds = ms / 1_000))
+  const joining = others
+    .call('burst', bootstrap, plan.burst)
+    .then(({ ms }) => (burstSeconds = ms / 1_000))
   const gets = async () => {
     let [failures, burstGetMs] = [0, 0]
     for (let at = 0; burstSeconds === undefined; at++) {
@@ -187,14 +202,22 @@ async function burst({ swarm, others, bootstrap, plan, firstKey }: Scene, keys: 
   }
   const [served] = await Promise.all([gets(), joining])
   await others.call('wait', plan.aftermathMs)
-  return { ...served, failures: served.failures + (await others.call('request', 'get', firstKey, keys)) }
+  return {
+    ...served,
+    failures: served.failures + (await others.call('request', 'get', firstKey, keys))
+  }
 }
 
 export type Child = Awaited<ReturnType<typeof startSwarm>>
 
-export async function startSwarm(system: string, { limitMs, stepMs }: Pick<Plan, 'limitMs' | 'stepMs'>) {
+export async function startSwarm(
+  system: string,
+  { limitMs, stepMs }: Pick<Plan, 'limitMs' | 'stepMs'>
+) {
   const execArgv = [...process.execArgv, '--expose-gc']
-  const child = startChild<Swarm>(new URL('../joins/swarm.ts', import.meta.url), [system], { execArgv })
+  const child = startChild<Swarm>(new URL('../joins/swarm.ts', import.meta.url), [system], {
+    execArgv
+  })
   // The start of the process does not count against the limit of the first step.
   await child.call('wait', [0], FULL.stepMs)
   return {
@@ -220,7 +243,8 @@ export function show({ networks }: JoinsResult): string {
         return name === 'failures' ? sum(values) : showRounds(values)
       })
     )
-  const whyNot = ({ failure, size, started }: Measured) => failure ?? (started < size ? 'too slow' : [])
+  const whyNot = ({ failure, size, started }: Measured) =>
+    failure ?? (started < size ? 'too slow' : [])
   if (networks.flatMap(whyNot).length > 0)
     rows.push(rowOf('not measured', (rounds) => rounds.flatMap(whyNot).join(', ')))
   const seconds = FULL.aftermathMs / 1_000

@@ -65,14 +65,22 @@ export async function bench(_input?: string, isShort = false): Promise<Line[]> {
   return lines
 }
 
-async function compareValues({ client, pids }: Nodes, size: number, compare: Compare): Promise<void> {
+async function compareValues(
+  { client, pids }: Nodes,
+  size: number,
+  compare: Compare
+): Promise<void> {
   await using stack = new AsyncDisposableStack()
   const { path } = stack.use(await temporaryFolder())
   const etcd = isInstalled('etcd') ? await startEtcd({ nodes: NODES, rttMs: 0 }, path) : undefined
   stack.defer(() => etcd?.stop())
   const connections = stack.use(httpClient(etcd?.urls[0] ?? ''))
   const post = async (route: string, request: object) => {
-    const { status, body } = await connections.ask('POST', `/v3/kv/${route}`, JSON.stringify(request))
+    const { status, body } = await connections.ask(
+      'POST',
+      `/v3/kv/${route}`,
+      JSON.stringify(request)
+    )
     assert.equal(status, 200, body.slice(0, 500))
     return JSON.parse(body)
   }
@@ -97,7 +105,11 @@ async function compareValues({ client, pids }: Nodes, size: number, compare: Com
   }
 }
 
-async function compareOwned({ connect, pids, url }: Nodes, size: number, compare: Compare): Promise<void> {
+async function compareOwned(
+  { connect, pids, url }: Nodes,
+  size: number,
+  compare: Compare
+): Promise<void> {
   const user = await createUser()
   const { owned } = connect(0, OPERATOR, user)
   const sides = await Array.fromAsync([size, size / 10], async (entries): Promise<Side> => {
@@ -119,7 +131,8 @@ async function compareStart({ processes, url, client }: Nodes, compare: Compare)
   await client().set('small', 1)
   const empty = processes.folderOf('empty.js')
   await writeFile(empty, '')
-  const get = async () => assert.equal((await processes.run('get', 'small', '--node', url())).code, 0)
+  const get = async () =>
+    assert.equal((await processes.run('get', 'small', '--node', url())).code, 0)
   const acts = [get, () => promisify(execFile)(process.execPath, [empty])]
   await compare(
     '`halley get` in a checkout',

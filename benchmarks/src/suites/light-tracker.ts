@@ -1,14 +1,36 @@
 // What an announcement costs a tracker that gets few of them, so that they share neither a batch nor a wake-up. The suite `bittorrent`
 // measures the same trackers at full load. Here all get their announcements at the same time.
 import { setTimeout } from 'node:timers/promises'
-import { count, figure, meaningOfSpread, median, showRounds, sum, tableOfRecords } from '../figures.ts'
+import {
+  count,
+  figure,
+  meaningOfSpread,
+  median,
+  showRounds,
+  sum,
+  tableOfRecords
+} from '../figures.ts'
 import { cpuMicrosOf } from '../network/usage.ts'
 import { Client } from './bittorrent-client.ts'
 import { IN_FLIGHT, joinAll, startTrackers, swarmsOf, type Trial } from './bittorrent-trackers.ts'
 
 /** After a flood, a gateway still writes and collects garbage. `settleSeconds` keeps that out of the next round. */
-const FULL = { rounds: 3, perSecond: 10, seconds: 8, restSeconds: 8, warmUpSeconds: 5, settleSeconds: 10 }
-const SHORT = { ...FULL, rounds: 1, seconds: 1, restSeconds: 0.2, warmUpSeconds: 0.2, settleSeconds: 0 }
+const FULL = {
+  rounds: 3,
+  perSecond: 10,
+  seconds: 8,
+  restSeconds: 8,
+  warmUpSeconds: 5,
+  settleSeconds: 10
+}
+const SHORT = {
+  ...FULL,
+  rounds: 1,
+  seconds: 1,
+  restSeconds: 0.2,
+  warmUpSeconds: 0.2,
+  settleSeconds: 0
+}
 const [SWARMS, PEERS] = [4, 400]
 /** The peers join in floods of this length, so that the trackers stay as cold as they can. */
 const JOIN_SECONDS = 0.05
@@ -43,7 +65,12 @@ export async function bench(_input?: string, isShort = false): Promise<LightTrac
   const subjects: Subject[] = []
   for (const contender of (await startTrackers(stack, [swarms])).contenders) {
     const client = stack.use(await Client.open())
-    const { kind } = await joinAll(client, { ...contender, inFlight: IN_FLIGHT.others }, swarms, JOIN_SECONDS)
+    const { kind } = await joinAll(
+      client,
+      { ...contender, inFlight: IN_FLIGHT.others },
+      swarms,
+      JOIN_SECONDS
+    )
     subjects.push({ ...contender, kind, client })
   }
   const together = () => Promise.all(subjects.map((subject) => runRound(subject, plan)))

@@ -1,7 +1,14 @@
 // Measures Halley alone under different loads: more requests in flight, larger values, more puts, hot keys, and fixed rates.
 import { count, failed, percent, showMedian, table } from '../figures.ts'
 import type { Load, Pace, Popularity } from '../network/load.ts'
-import { combined, failuresOf, type Measured, measure, Network, settle } from '../network/network.ts'
+import {
+  combined,
+  failuresOf,
+  type Measured,
+  measure,
+  Network,
+  settle
+} from '../network/network.ts'
 
 const NODES = 5
 const IN_FLIGHT = 32
@@ -61,7 +68,10 @@ export async function bench(_input?: string, isShort = false): Promise<LoadResul
   const paced = []
   for (const share of SHARES) {
     const perSecond = Math.max(1, Math.round(share * cases[0]!.perSecond))
-    const pace = { perSecond, seconds: isShort ? seconds : Math.max(seconds, PACED_REQUESTS / perSecond) }
+    const pace = {
+      perSecond,
+      seconds: isShort ? seconds : Math.max(seconds, PACED_REQUESTS / perSecond)
+    }
     paced.push({ share, ...(await plain(pace)) })
   }
   return { rounds, inFlight, cases, paced }
@@ -74,7 +84,9 @@ export function show({ rounds, inFlight, cases, paced }: LoadResult): string {
   const sizes = cases
     .filter(({ gets }) => gets === GETS[0])
     .map(({ valueBytes, popularity }) => {
-      const same = cases.filter((one) => one.valueBytes === valueBytes && one.popularity === popularity)
+      const same = cases.filter(
+        (one) => one.valueBytes === valueBytes && one.popularity === popularity
+      )
       return [
         `${count(valueBytes)} B${popularity === 'zipfian' ? ', popular keys' : ''}`,
         ...same.map(cells).flatMap(([perSecond, ...ms]) => [perSecond, ms.join(' / ')]),
@@ -90,7 +102,10 @@ export function show({ rounds, inFlight, cases, paced }: LoadResult): string {
   ]
   return [
     `A client asks one of ${NODES} nodes for plain values, and each figure is the median of ${rounds} rounds. The first table has ${IN_FLIGHT} requests in flight, and varies the size of the values, the share of puts, and whether some keys are popular (the key of rank i then has a share of 1 / i^0.99). Milliseconds are p50 / p99. With \`BUSY\`, an overloaded node refuses a request.`,
-    table(['', ...GETS.flatMap((gets) => [`${percent(gets)} gets, a second`, 'ms']), 'failed'], sizes),
+    table(
+      ['', ...GETS.flatMap((gets) => [`${percent(gets)} gets, a second`, 'ms']), 'failed'],
+      sizes
+    ),
     `With fewer or more requests in flight; ${percent(GETS[0])} of them are gets, of 128 bytes:`,
     table(
       ['in flight', ...heads],

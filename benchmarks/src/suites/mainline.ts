@@ -4,11 +4,26 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import { Programs } from '../../../test/support/program.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
-import { figure, mean, percent, type Spread, showSpread, spreadOf, sum, tableOfRecords } from '../figures.ts'
+import {
+  figure,
+  mean,
+  percent,
+  type Spread,
+  showSpread,
+  spreadOf,
+  sum,
+  tableOfRecords
+} from '../figures.ts'
 import { cpuMicrosOf } from '../network/usage.ts'
 import { ALONE, ask, temporaryFolder } from '../nodes.ts'
 import { type HalleyProgram, startHalley } from '../systems/halley-http.ts'
-import { Client, dhtAnnouncements, peerQueries, portOf, type RequestKind } from './bittorrent-client.ts'
+import {
+  Client,
+  dhtAnnouncements,
+  peerQueries,
+  portOf,
+  type RequestKind
+} from './bittorrent-client.ts'
 
 /** For all gateways together. */
 const IN_FLIGHT = 48
@@ -60,7 +75,11 @@ export interface MainlineResult {
 interface System {
   readonly name: string
   readonly pids: readonly number[]
-  readonly nodes: readonly { readonly port: number; readonly client: Client; readonly http?: string }[]
+  readonly nodes: readonly {
+    readonly port: number
+    readonly client: Client
+    readonly http?: string
+  }[]
 }
 
 export async function bench(_input?: string, isShort = false): Promise<MainlineResult> {
@@ -75,7 +94,9 @@ export async function bench(_input?: string, isShort = false): Promise<MainlineR
       ...spreadOf(own.map(({ cpuUs }) => cpuUs)),
       failedShare: figure(mean(own.map(({ failedShare }) => failedShare)))
     })
-    costs[row] = Object.fromEntries(systems.map(({ name }, at) => [name, costOf(all.map((one) => one[at]!))]))
+    costs[row] = Object.fromEntries(
+      systems.map(({ name }, at) => [name, costOf(all.map((one) => one[at]!))])
+    )
   }
   const floods = async (kindAt: KindAt, queries = 1) => {
     const all: Round[] = []
@@ -98,12 +119,21 @@ export async function bench(_input?: string, isShort = false): Promise<MainlineR
   // After the floods, deferred puts and garbage collection would count as the cost at rest, and make those of calm requests negative.
   if (!isShort) await setTimeout(SETTLE_MS)
   const idle = await Promise.all(systems.map(idleShareOf))
-  const together = (act: (system: System) => Promise<number>, isDone?: (at: number) => Promise<boolean>) =>
+  const together = (
+    act: (system: System) => Promise<number>,
+    isDone?: (at: number) => Promise<boolean>
+  ) =>
     Promise.all(
-      systems.map((system, at) => beyondIdle(system, idle[at]!, act, async () => isDone?.(at) ?? true))
+      systems.map((system, at) =>
+        beyondIdle(system, idle[at]!, act, async () => isDone?.(at) ?? true)
+      )
     )
-  await measure('calmUnknown', () => together((system) => inTurn(system, peerQueries, FEW, CALM_MS)))
-  await measure('calmNew', () => together((system) => inTurn(system, dhtAnnouncements, 2 * FEW, CALM_MS / 2)))
+  await measure('calmUnknown', () =>
+    together((system) => inTurn(system, peerQueries, FEW, CALM_MS))
+  )
+  await measure('calmNew', () =>
+    together((system) => inTurn(system, dhtAnnouncements, 2 * FEW, CALM_MS / 2))
+  )
   await measure('busyNew', async () => {
     await Promise.all(systems.map((system) => makeBusy(system, joinHot)))
     const before = await Promise.all(systems.map(putsOf))
@@ -156,7 +186,9 @@ function flood({ pids, nodes }: System, kindAt: KindAt, queries: number): Promis
   return until(async () => {
     const before = cpuMicrosOf(pids)
     const all = await Promise.all(
-      nodes.map(({ client, port }) => client.flood(kindAt(port), IN_FLIGHT / nodes.length, 1.5, true))
+      nodes.map(({ client, port }) =>
+        client.flood(kindAt(port), IN_FLIGHT / nodes.length, 1.5, true)
+      )
     )
     const answers = sum(all.map(({ latencies }) => latencies.length))
     const failed = sum(all.flatMap(({ lost, faults }) => [lost, ...Object.values(faults)]))
@@ -166,9 +198,16 @@ function flood({ pids, nodes }: System, kindAt: KindAt, queries: number): Promis
 }
 
 /** @returns the share of the queries that failed */
-async function inTurn({ nodes }: System, kindAt: KindAt, count: number, pauseMs: number): Promise<number> {
+async function inTurn(
+  { nodes }: System,
+  kindAt: KindAt,
+  count: number,
+  pauseMs: number
+): Promise<number> {
   return mean(
-    await Promise.all(nodes.map(({ client, port }) => client.askInTurn(kindAt(port), count, pauseMs)))
+    await Promise.all(
+      nodes.map(({ client, port }) => client.askInTurn(kindAt(port), count, pauseMs))
+    )
   )
 }
 
@@ -201,7 +240,9 @@ async function beyondIdle(
 /** Uses up the gets and puts that a gateway makes at once. Announcements to one swarm leave only one put deferred. */
 async function makeBusy(system: System, joinHot: KindAt): Promise<void> {
   for (const kindAt of [peerQueries, joinHot])
-    await Promise.all(system.nodes.map(({ client, port }) => client.flood(kindAt(port), BURST, 0.5, true)))
+    await Promise.all(
+      system.nodes.map(({ client, port }) => client.flood(kindAt(port), BURST, 0.5, true))
+    )
 }
 
 async function announceAndWait(system: System): Promise<number> {
@@ -215,8 +256,12 @@ function urlsOf({ nodes }: System): string[] {
 }
 
 async function putsOf(system: System): Promise<number> {
-  const texts = await Promise.all(urlsOf(system).map(async (url) => (await fetch(`${url}/metrics`)).text()))
-  return sum(texts.map((text) => Number(/^halley_bittorrent_swarm_puts_total (\d+)/m.exec(text)?.[1])))
+  const texts = await Promise.all(
+    urlsOf(system).map(async (url) => (await fetch(`${url}/metrics`)).text())
+  )
+  return sum(
+    texts.map((text) => Number(/^halley_bittorrent_swarm_puts_total (\d+)/m.exec(text)?.[1]))
+  )
 }
 
 export function show({ rounds, costs }: MainlineResult): string {

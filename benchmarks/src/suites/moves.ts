@@ -46,7 +46,9 @@ export async function bench(input = '', isShort = false): Promise<MovesResult> {
   const words: string[] = input.match(/[^,\s]+/g) ?? []
   const named = PLACEMENTS.filter((placement) => words.includes(placement))
   const number = words.find((word) => /^[1-9]\d*$/.test(word))
-  const [checkout, ...others] = words.filter((word) => word !== number && !named.includes(word as Placement))
+  const [checkout, ...others] = words.filter(
+    (word) => word !== number && !named.includes(word as Placement)
+  )
   if (others.length > 0 || (checkout !== undefined && !existsSync(join(checkout, 'package.json'))))
     throw new RangeError(
       `${input} is not a list of a number of keys, xor or ring, and the folder of a checkout.`
@@ -89,7 +91,9 @@ async function measureAll(
   const death = await measure(cluster, STAYING, keys, () => cluster.forget(lost))
   const joining = await measure(cluster, NAMES, keys, () => cluster.up(CHANGING))
   const leaving = await measure(cluster, STAYING, keys, () =>
-    placement === 'xor' ? cluster.stop(CHANGING) : ask(`${cluster.http(CHANGING)}/v1/leave`, 'POST', {})
+    placement === 'xor'
+      ? cluster.stop(CHANGING)
+      : ask(`${cluster.http(CHANGING)}/v1/leave`, 'POST', {})
   )
   return { 'a node dies': death, 'a node joins': joining, 'a node leaves': leaving }
 }
@@ -118,7 +122,9 @@ async function measure(
   const copies = end.stored - begin.stored
   // A node that has left is missing from the last samples.
   const used = new Map(samples.flatMap(({ cpuSeconds }) => [...cpuSeconds]))
-  const cpuSeconds = sum([...used].map(([pid, seconds]) => seconds - (first.cpuSeconds.get(pid) ?? 0)))
+  const cpuSeconds = sum(
+    [...used].map(([pid, seconds]) => seconds - (first.cpuSeconds.get(pid) ?? 0))
+  )
   return {
     copies,
     perSecond: figure((1_000 * copies) / (last.at - first.at)),
@@ -155,7 +161,8 @@ async function samplesUntilSettled(
       sentBytes: usageOf([cluster.proxies.pid]).writtenBytes
     })
     const isAllThere = all.length === members.length && all.every(({ records }) => records > 0)
-    const hasDropped = running.size === members.length && all.every(({ load }) => load.leftovers === 0)
+    const hasDropped =
+      running.size === members.length && all.every(({ load }) => load.leftovers === 0)
     if (isAllThere && hasDropped && held === N * keys) return samples
   }
   throw new Error(

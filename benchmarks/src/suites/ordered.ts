@@ -27,7 +27,10 @@ export const bench = repeated(async (_input, isShort): Promise<OrderedResult> =>
   await using cluster = await startProxied('ordered')
   await eventually(() => put(cluster, 'a', PATH, { code: TICKETS }))
   if (!isShort) await timeReads(cluster, 0, READS.warmUp)
-  const readMs = { near: await timeReads(cluster, RTT_MS.near), far: await timeReads(cluster, RTT_MS.far) }
+  const readMs = {
+    near: await timeReads(cluster, RTT_MS.near),
+    far: await timeReads(cluster, RTT_MS.far)
+  }
   await cluster.proxies.weather(NAMES, NAMES, {})
 
   let resumesMs = 0
@@ -57,7 +60,9 @@ async function timeFailover(cluster: Proxied, name: string): Promise<number> {
   const other = NAMES.find((one) => one !== name) as string
   const begun = performance.now()
   cluster.pause(name)
-  await Promise.all(Array.from({ length: 64 }, (_, at) => put(cluster, other, `${PATH}-${at}`, { value: 0 })))
+  await Promise.all(
+    Array.from({ length: 64 }, (_, at) => put(cluster, other, `${PATH}-${at}`, { value: 0 }))
+  )
   const ms = performance.now() - begun
   cluster.resume(name)
   return figure(ms)
@@ -76,7 +81,8 @@ function put(cluster: Proxied, name: string, path: string, body: object): Promis
 }
 
 export function show(runs: Runs<OrderedResult>): string {
-  const roundTrips = ({ readMs }: OrderedResult) => (readMs.far - readMs.near) / (RTT_MS.far - RTT_MS.near)
+  const roundTrips = ({ readMs }: OrderedResult) =>
+    (readMs.far - readMs.near) / (RTT_MS.far - RTT_MS.near)
   const measured = {
     'service resumes after a leader is paused, at worst': `${most(runs, (run) => run.resumesMs)} ms`,
     [`median read through a follower, round trip ${RTT_MS.near} ms`]: `${across(runs, (run) => run.readMs.near)} ms`,

@@ -53,7 +53,8 @@ export const PEERS: readonly Peer[] = [
   {
     name: 'hyperdht',
     acknowledged: 'in memory',
-    differs: 'Up to 20 copies of at most 1 KB, signed and not encrypted. Of concurrent puts one wins.',
+    differs:
+      'Up to 20 copies of at most 1 KB, signed and not encrypted. Of concurrent puts one wins.',
     package: 'hyperdht'
   },
   {
@@ -174,14 +175,18 @@ export async function bench(input = '', isShort = false): Promise<PeersResult> {
         break
       }
       for (const entry of entries) {
-        process.stderr.write(`${nodes} nodes, round ${round + 1} of ${plan.rounds}: ${entry.peer.name}\n`)
+        process.stderr.write(
+          `${nodes} nodes, round ${round + 1} of ${plan.rounds}: ${entry.peer.name}\n`
+        )
         await entry.takeRound(round, plan)
       }
       tookMs = performance.now() - roundBegun
     }
     networks.push(resultOf(nodes, entries))
   }
-  const versions = there.flatMap(({ name, package: of }) => (of === undefined ? [] : [[name, versionOf(of)]]))
+  const versions = there.flatMap(({ name, package: of }) =>
+    of === undefined ? [] : [[name, versionOf(of)]]
+  )
   const { seconds, warmUpSeconds } = plan
   return { rounds, seconds, warmUpSeconds, versions: Object.fromEntries(versions), networks }
 }
@@ -254,7 +259,10 @@ export function resultOf(nodes: number, entries: readonly Entry[]): OneSize {
 }
 
 /** @param input such as `20,3,halley,redis` */
-function chosen(input: string): { readonly sizes: readonly number[]; readonly peers: readonly Peer[] } {
+function chosen(input: string): {
+  readonly sizes: readonly number[]
+  readonly peers: readonly Peer[]
+} {
   const words = input.split(',').flatMap((word) => word.trim().toLowerCase() || [])
   const names = words.filter((word) => PEERS.some(({ name }) => name === word))
   const sizes = words.filter((word) => !names.includes(word)).map(Number)
@@ -303,7 +311,9 @@ async function takeSteps(
     for (const inFlight of IN_FLIGHT) {
       const name = `${step}, ${inFlight} in flight`
       const pace =
-        atLeast && inFlight === IN_FLIGHT[0] ? { inFlight, seconds, atLeast } : { inFlight, seconds }
+        atLeast && inFlight === IN_FLIGHT[0]
+          ? { inFlight, seconds, atLeast }
+          : { inFlight, seconds }
       found.set(name, [...(found.get(name) ?? []), await ask(pace, `with-${inFlight}`)])
     }
   }
@@ -312,7 +322,11 @@ async function takeSteps(
 type Kind = 'passive' | keyof typeof HANDLERS
 
 function objectsOf(kind: Kind) {
-  return { ...OBJECTS, prefix: kind.replace(' ', '-'), code: kind === 'passive' ? undefined : HANDLERS[kind] }
+  return {
+    ...OBJECTS,
+    prefix: kind.replace(' ', '-'),
+    code: kind === 'passive' ? undefined : HANDLERS[kind]
+  }
 }
 
 /** The kinds of object that a system can store. */
@@ -331,7 +345,9 @@ export function show({ networks, rounds, seconds, warmUpSeconds, versions }: Pee
     ]),
     'The systems differ:',
     there
-      .map(({ name, differs }) => `- **${[name, versions[name] ?? []].flat().join(' ')}**: ${differs}`)
+      .map(
+        ({ name, differs }) => `- **${[name, versions[name] ?? []].flat().join(' ')}**: ${differs}`
+      )
       .join('\n')
   ].join('\n\n')
 }
@@ -344,7 +360,9 @@ export function tableOf({ rows, residentMb, failures }: OneSize): string {
       const found = rowOf(rows, name, step, inFlight)
       if (found === undefined) return '–'
       const shown = showMedian(found, of)
-      return sum(Object.values(found.failures)) > 0 ? `${shown} (failed: ${failed(found.failures)})` : shown
+      return sum(Object.values(found.failures)) > 0
+        ? `${shown} (failed: ${failed(found.failures)})`
+        : shown
     }
     const latency = (step: string) => [
       cell(step, IN_FLIGHT[0], 'p50Ms'),
@@ -372,7 +390,12 @@ function showP99(row: Row | undefined): string {
   return row === undefined ? '–' : `${showMedian(row, 'p99Ms')}, n = ${count(row.requests)}`
 }
 
-export function rowOf(rows: readonly Row[], peer: string, step: string, inFlight: number): Row | undefined {
+export function rowOf(
+  rows: readonly Row[],
+  peer: string,
+  step: string,
+  inFlight: number
+): Row | undefined {
   return rows.find((row) => row.peer === peer && row.step === `${step}, ${inFlight} in flight`)
 }
 

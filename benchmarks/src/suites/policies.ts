@@ -23,7 +23,10 @@ const IN_FLIGHT = { fast: 500, slow: 50 }
 export interface PoliciesResult {
   readonly rounds: number
   /** Microseconds of CPU for an announcement, by contender. */
-  readonly rows: readonly { readonly peers: number; readonly cpuUs: Readonly<Record<string, Spread>> }[]
+  readonly rows: readonly {
+    readonly peers: number
+    readonly cpuUs: Readonly<Record<string, Spread>>
+  }[]
 }
 
 export async function bench(_input?: string, isShort = false): Promise<PoliciesResult> {
@@ -48,7 +51,9 @@ export async function bench(_input?: string, isShort = false): Promise<PoliciesR
       joined += peers
       await until(async () => {
         await client.flood(kind, IN_FLIGHT.fast, 0.3)
-        const { seeds, leechers } = await ask<{ seeds: number; leechers: number }>(`${http}/v1/tracker`)
+        const { seeds, leechers } = await ask<{ seeds: number; leechers: number }>(
+          `${http}/v1/tracker`
+        )
         return seeds + leechers === joined
       }, 'all peers to join')
       const inFlight = IN_FLIGHT[code === whole && peers > WANTED_PEERS ? 'slow' : 'fast']
@@ -83,7 +88,9 @@ export async function bench(_input?: string, isShort = false): Promise<PoliciesR
 export function show({ rounds, rows }: PoliciesResult): string {
   const records = rows.map(({ peers, cpuUs }) => ({
     peers: count(peers),
-    ...Object.fromEntries(Object.entries(cpuUs).map(([name, one]) => [name, showSpread(one, cpuUs[NONE]!)]))
+    ...Object.fromEntries(
+      Object.entries(cpuUs).map(([name, one]) => [name, showSpread(one, cpuUs[NONE]!)])
+    )
   }))
   return [
     `Microseconds of a lone gateway's CPU for an announcement by UDP that asks for ${WANTED_PEERS} peers, with the [object that hides seeds](../../docs/more/tracker-objects.md). Each figure is the median of ${rounds} rounds ± half their range, and in brackets the multiple of the first column. Without a sample, the object sees up to 1,000 peers.`,

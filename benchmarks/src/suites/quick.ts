@@ -112,7 +112,12 @@ interface Round {
 }
 
 /** One round of a step: with many requests in flight, and then with one. */
-async function takeRound(side: Deployment, step: Step, plan: typeof PLAN, round: number): Promise<Round> {
+async function takeRound(
+  side: Deployment,
+  step: Step,
+  plan: typeof PLAN,
+  round: number
+): Promise<Round> {
   const { code, gets = 1, way = 'library' } = step
   const ask = (inFlight: number, seconds: number) => {
     const seed = `${round}-${inFlight}`
@@ -123,7 +128,10 @@ async function takeRound(side: Deployment, step: Step, plan: typeof PLAN, round:
 }
 
 function sideOf(rounds: readonly Round[]): Side {
-  const [many, alone] = [combined(rounds.map((one) => one.many)), combined(rounds.map((one) => one.alone))]
+  const [many, alone] = [
+    combined(rounds.map((one) => one.many)),
+    combined(rounds.map((one) => one.alone))
+  ]
   return { aloneMs: alone.p50Ms, perSecond: many.perSecond, cpuMicros: figure(1_000 * many.cpuMs) }
 }
 
@@ -156,6 +164,8 @@ export function show({ title, rows }: QuickResult): string {
         before.aloneMs
       ])
     ),
-    Math.abs(chance) > NOISE ? 'The machine is too busy to tell whether anything became slower.' : verdict
+    Math.abs(chance) > NOISE
+      ? 'The machine is too busy to tell whether anything became slower.'
+      : verdict
   ].join('\n\n')
 }

@@ -42,7 +42,8 @@ const WAYS = {
   plain: (client: Client, id: string) => client.object<Project>('project', id).add(),
   reading: (client: Client, id: string) => client.object<Project>('project', id).addAs(id, 'ann'),
   twice: async (client: Client, id: string) =>
-    (await client.object<Org>('org', id).isMember('ann')) && client.object<Project>('project', id).add()
+    (await client.object<Org>('org', id).isMember('ann')) &&
+    client.object<Project>('project', id).add()
 }
 
 type Way = keyof typeof WAYS

@@ -26,7 +26,8 @@ export const bench = repeated(async (input, isShort): Promise<ReplacementResult>
   // A tenth in many small rows, and the rest in large ones, which fill the object faster.
   for (let kb = 0; kb < 100 * mb; kb += 200) await add('large', 200, 1_000, false)
   for (let filled = mb / 10; filled < mb; filled += 0.9) await add('large', 15, 60_000, false)
-  const memory = (): number => Math.max(...cluster.pids().map((pid) => usageOf([pid]).anonymousBytes / MB))
+  const memory = (): number =>
+    Math.max(...cluster.pids().map((pid) => usageOf([pid]).anonymousBytes / MB))
   const before = figure(memory())
   const gone = await cluster.lose('c')
   await cluster.up('c')
@@ -37,12 +38,15 @@ export const bench = repeated(async (input, isShort): Promise<ReplacementResult>
   }
   const isWhole = ({ members, outgoing }: GroupView): boolean =>
     outgoing === undefined &&
-    members.filter(({ node, state }) => node !== gone && state === 'current').length === NAMES.length
+    members.filter(({ node, state }) => node !== gone && state === 'current').length ===
+      NAMES.length
   const waiting = async (): Promise<void> => {
     while (!isCopied) {
       await setTimeout(1_000)
       during = Math.max(during, memory())
-      isCopied = (await ask<{ groups: GroupView[] }>(`${cluster.http('a')}/v1/groups`)).groups.every(isWhole)
+      isCopied = (
+        await ask<{ groups: GroupView[] }>(`${cluster.http('a')}/v1/groups`)
+      ).groups.every(isWhole)
     }
   }
   await Promise.all([writing(), waiting()])

@@ -35,7 +35,11 @@ await printIsolated(async () => {
     const healedAt = performance.now()
     const time = (work: Promise<unknown>): Promise<number> =>
       work.then(() => Math.round(performance.now() - healedAt))
-    const [putMs, httpMs, clientMs] = await Promise.all([time(putAll()), time(callAll()), time(called)])
+    const [putMs, httpMs, clientMs] = await Promise.all([
+      time(putAll()),
+      time(callAll()),
+      time(called)
+    ])
     return { putMs, httpMs, clientMs }
   }
   const rows: Row[] = []

@@ -58,19 +58,28 @@ export type RestartsResult = readonly Row[]
 
 export async function bench(_input?: string, isShort = false): Promise<RestartsResult> {
   if (isShort)
-    return [{ fault: 'all return', rounds: await measure('xor', 'all return', DOWN_MS.slice(0, 1)) }]
+    return [
+      { fault: 'all return', rounds: await measure('xor', 'all return', DOWN_MS.slice(0, 1)) }
+    ]
   const rows: Row[] = []
   for (const [placement, fault] of RUNS) {
     // Once a node has stayed away, the network is no longer the same, so the next round needs a new one.
     const networks = fault === 'all return' ? [DOWN_MS] : DOWN_MS.map((ms) => [ms])
     const rounds = await Array.fromAsync(networks, (downMs) => measure(placement, fault, downMs))
-    rows.push({ fault: placement === 'ring' ? `${fault}, in a ring` : fault, rounds: rounds.flat() })
+    rows.push({
+      fault: placement === 'ring' ? `${fault}, in a ring` : fault,
+      rounds: rounds.flat()
+    })
     process.stderr.write(`${JSON.stringify(rows.at(-1))}\n`)
   }
   return [...rows, ...(await runIsolated<Row[]>('suites/restarts-healing.ts', PARTITIONS))]
 }
 
-async function measure(placement: string, fault: Fault, downMs: readonly number[]): Promise<Times[]> {
+async function measure(
+  placement: string,
+  fault: Fault,
+  downMs: readonly number[]
+): Promise<Times[]> {
   const { returning, isPaused } = FAULTS[fault]
   await using opened = new AsyncDisposableStack()
   const processes = opened.adopt(await Processes.create(), (all) => all.close())
@@ -84,7 +93,12 @@ async function measure(placement: string, fault: Fault, downMs: readonly number[
   const clients = urls.map((nodes) => createClient({ nodes, timeoutMs: PATIENT_MS }))
   for (const client of clients) opened.defer(() => client.close())
   const start = (at: number, first?: Started): Promise<Started> =>
-    processes.start(`node${at}`, at === 0 ? [] : first?.addresses, ['--placement', placement], places[at])
+    processes.start(
+      `node${at}`,
+      at === 0 ? [] : first?.addresses,
+      ['--placement', placement],
+      places[at]
+    )
   const first = await start(0)
   let nodes = [first, ...(await Promise.all([1, 2, 3, 4].map((at) => start(at, first))))]
   await acquainted(nodes)
@@ -103,7 +117,8 @@ async function measure(placement: string, fault: Fault, downMs: readonly number[
       const launchedAt = performance.now()
       nodes = await Promise.all(returning.map((at) => start(at, first)))
       const startedAt = performance.now()
-      const time = (work: Promise<unknown>) => work.then(() => Math.round(performance.now() - startedAt))
+      const time = (work: Promise<unknown>) =>
+        work.then(() => Math.round(performance.now() - startedAt))
       const [putMs, httpMs, clientMs] = await Promise.all([
         time(putAll()),
         time(callAll()),
@@ -140,13 +155,17 @@ async function groupsWithMajority(
   nodes: readonly Started[]
 ): Promise<((key: string) => boolean)[]> {
   const groups = await until(async () => {
-    const { groups = [] } = (await (await fetch(`${http}/v1/groups`)).json()) as { groups?: GroupView[] }
+    const { groups = [] } = (await (await fetch(`${http}/v1/groups`)).json()) as {
+      groups?: GroupView[]
+    }
     const isSettled = ({ state, members, outgoing }: GroupView): boolean =>
       state === 'serving' && outgoing === undefined && members.length === 3
     return groups.length > 0 && groups.every(isSettled) && groups
   }, 'three members in each group')
   return groups
-    .filter(({ members }) => members.filter(({ node }) => nodes.some(({ id }) => id === node)).length >= 2)
+    .filter(
+      ({ members }) => members.filter(({ node }) => nodes.some(({ id }) => id === node)).length >= 2
+    )
     .map(
       ({ group }) =>
         (key) =>

@@ -19,7 +19,10 @@ import { across, byRow, type Runs, repeated } from '../runs.ts'
 
 const PARTS = ['moves', 'broadcast', 'keystrokes']
 
-const Y_DOCUMENT = join(import.meta.dirname, '../../../packages/interfaces/client/src/yjs/document.ts')
+const Y_DOCUMENT = join(
+  import.meta.dirname,
+  '../../../packages/interfaces/client/src/yjs/document.ts'
+)
 
 const classes = {
   cursors: "import { Room } from 'halley-dht/object'\nexport default class extends Room {}",
@@ -54,7 +57,8 @@ export const bench = repeated(async (input, isShort): Promise<RoomsResult> => {
   const keystrokes: Keystrokes[] = []
   if (parts.includes('moves')) {
     await installWorkerd()
-    for (const relay of ['each move', 'in batches'] as const) moves.push(await movesOnWorkerd(relay, seconds))
+    for (const relay of ['each move', 'in batches'] as const)
+      moves.push(await movesOnWorkerd(relay, seconds))
   }
   if (parts.includes('moves') || parts.includes('keystrokes')) {
     await using nodes = await startNodes(1, SETUP)
@@ -89,7 +93,9 @@ export function show(runs: Runs<RoomsResult>): string {
       ],
       moves.map((row) => {
         const cell = (name: Exclude<keyof Moves, 'system'>) => across(row, (run) => run[name])
-        const shares = (['shown', 'cores'] as const).map((name) => across(row, (run) => 100 * run[name]))
+        const shares = (['shown', 'cores'] as const).map((name) =>
+          across(row, (run) => 100 * run[name])
+        )
         return [
           row[0].system,
           row[0].nodes,
@@ -106,7 +112,11 @@ export function show(runs: Runs<RoomsResult>): string {
     'Users type in a Yjs document on one node, and each waits until its keystroke is stored. A lone writer has one reader. The CPU time is the node’s, and includes the broadcasts and the compactions.',
     table(
       ['characters of the document', 'writers', 'CPU for a keystroke, ms'],
-      keystrokes.map((row) => [count(row[0].characters), row[0].writers, across(row, (run) => run.cpuMs)])
+      keystrokes.map((row) => [
+        count(row[0].characters),
+        row[0].writers,
+        across(row, (run) => run.cpuMs)
+      ])
     )
   ]
   return [

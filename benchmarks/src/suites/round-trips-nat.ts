@@ -30,7 +30,10 @@ export async function bench(input?: string, isShort = false): Promise<NatResult>
   const from = moduleOf(words.find((word) => word !== time))
   const roundTripMs = time === undefined ? ROUND_TRIP_MS : Number.parseInt(time, 10)
   const plan = { servers: 3, samples: isShort ? 2 : 7, roundTripMs }
-  return { plan, samples: await runIsolated('round-trips/behind-nat.ts', [JSON.stringify(plan), from]) }
+  return {
+    plan,
+    samples: await runIsolated('round-trips/behind-nat.ts', [JSON.stringify(plan), from])
+  }
 }
 
 export function show({ plan, samples }: NatResult): string {

@@ -74,9 +74,15 @@ export async function bench(checkout?: string, isShort = false): Promise<RoundTr
   return { plan, columns: [...together, ...alone].sort((a, b) => a.loss - b.loss) }
 }
 
-export function show({ plan: { machines, nodesEach, samples }, columns }: RoundTripsResult): string {
-  const heads = columns.map(({ system, loss }) => (loss === 0 ? system : `${system}, ${loss} % of loss`))
-  const isSameWork = (system: string, row: string) => system === 'halley' || row !== 'get of an object'
+export function show({
+  plan: { machines, nodesEach, samples },
+  columns
+}: RoundTripsResult): string {
+  const heads = columns.map(({ system, loss }) =>
+    loss === 0 ? system : `${system}, ${loss} % of loss`
+  )
+  const isSameWork = (system: string, row: string) =>
+    system === 'halley' || row !== 'get of an object'
   const rows = Object.keys(ROWS).map((row) => [
     row,
     ...columns.map(({ system, rows }) =>
@@ -94,5 +100,7 @@ export function showTrips(samples: readonly (number | null)[]): string {
   const trips = samples.filter((one) => one !== null)
   const failures = samples.length - trips.length
   const spread = `${median(trips)} (${Math.min(...trips)}–${Math.max(...trips)})`
-  return [trips.length > 0 && spread, failures > 0 && `${failures} failed`].filter(Boolean).join(', ')
+  return [trips.length > 0 && spread, failures > 0 && `${failures} failed`]
+    .filter(Boolean)
+    .join(', ')
 }

@@ -69,7 +69,9 @@ export async function bench(input?: string, isShort = false): Promise<Runs<RowsR
 export function show(runs: Runs<RowsResult>): string {
   const row = (name: string, of: keyof Cost) => [
     name,
-    ...(['small', 'appended', 'scattered'] as const).map((column) => across(runs, (run) => run[column][of]))
+    ...(['small', 'appended', 'scattered'] as const).map((column) =>
+      across(runs, (run) => run[column][of])
+    )
   ]
   return [
     `Adding a row to a large object costs about as much as adding it to a small one. The table shows what three nodes use together to add a row of 100 bytes, over ${count(ADDED)} calls with ${AT_ONCE} in flight. The larger object has rows of 1 KB. Appended rows share the pages of the database, whereas a row at a random place rewrites a page of 4 KiB on each node. ${meaningOfSpread(runs.length)}`,

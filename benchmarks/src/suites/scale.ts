@@ -4,7 +4,16 @@
 // All nodes share this machine, so throughput says little about a network of many machines, whereas the cost per request carries over. The
 // usage of idle nodes is subtracted.
 import { setTimeout } from 'node:timers/promises'
-import { count, figure, meaningOfSpread, median, spreadOf, sum, table, withSpread } from '../figures.ts'
+import {
+  count,
+  figure,
+  meaningOfSpread,
+  median,
+  spreadOf,
+  sum,
+  table,
+  withSpread
+} from '../figures.ts'
 import type { Objects } from '../network/load.ts'
 import { Network, settle } from '../network/network.ts'
 import { watch } from '../network/usage.ts'
@@ -119,12 +128,18 @@ export async function bench(input = USUAL.join(), isShort = false): Promise<Scal
   const names = input.split(',').map((name) => name.trim())
   const unknown = names.find((name) => !Object.hasOwn(MEASURES, name))
   if (unknown !== undefined)
-    throw new RangeError(`${unknown} cannot be varied. These can: ${Object.keys(MEASURES).join(', ')}`)
+    throw new RangeError(
+      `${unknown} cannot be varied. These can: ${Object.keys(MEASURES).join(', ')}`
+    )
   for (const name of names as Varied[]) result[name] = await Array.fromAsync(MEASURES[name](plan))
   return result
 }
 
-async function start(size: number, { seconds }: Plan, quorum?: StartOptions['quorum']): Promise<Network> {
+async function start(
+  size: number,
+  { seconds }: Plan,
+  quorum?: StartOptions['quorum']
+): Promise<Network> {
   process.stderr.write(`${size} nodes${quorum === undefined ? '' : `, ${quorum.n} copies`}\n`)
   const network = await Network.start('halley', size, quorum && { quorum })
   if (seconds >= 1) await settle(network)
@@ -148,7 +163,9 @@ async function costsOf(
   const costs: Cost[] = []
   for (const op of ['get', 'put'] as const) {
     const ask = (seed: string, times = 1) => {
-      const fresh = isFresh ? { fresh: `${seed}-${objects.prefix}-${objects.count}-${inFlight}` } : {}
+      const fresh = isFresh
+        ? { fresh: `${seed}-${objects.prefix}-${objects.count}-${inFlight}` }
+        : {}
       const pace = { inFlight, seconds: times * seconds }
       return network.call(0, 'load', { objects, gets: op === 'get' ? 1 : 0, ...fresh, pace, seed })
     }
@@ -160,7 +177,12 @@ async function costsOf(
       const { latencies, failures } = taken.result
       const each = (of: 'cpuSeconds' | 'sentBytes'): number =>
         Math.max(0, taken[of] - (idle[of] / idle.seconds) * taken.seconds) / latencies.length
-      rounds.push({ latencies, failures, cpuMs: 1_000 * each('cpuSeconds'), bytes: each('sentBytes') })
+      rounds.push({
+        latencies,
+        failures,
+        cpuMs: 1_000 * each('cpuSeconds'),
+        bytes: each('sentBytes')
+      })
     }
     const cpu = spreadOf(rounds.map(({ cpuMs }) => cpuMs))
     costs.push({

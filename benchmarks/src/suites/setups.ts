@@ -7,7 +7,8 @@ export function bench(_input?: string, isShort = false): Promise<CountersResult>
 }
 
 export function show({ rows }: CountersResult): string {
-  const nameOf = (system: Row['system']): string => (system === 'etcd' ? system : `Halley, ${system}`)
+  const nameOf = (system: Row['system']): string =>
+    system === 'etcd' ? system : `Halley, ${system}`
   const pauses = [...Map.groupBy(rows, ({ system }) => system)].map(([system, kills]) => {
     const times = kills.map(({ pauseMs }) => pauseMs)
     return [nameOf(system), `${count(Math.min(...times))} to ${count(Math.max(...times))}`]

@@ -9,7 +9,15 @@ import { figure, meaningOfSpread, quantile, table } from '../figures.ts'
 import { OPERATOR, startNodes } from '../nodes.ts'
 import { across, byRow, most, type Runs, repeated, total } from '../runs.ts'
 import { type HttpClient, httpClient } from '../systems/program.ts'
-import { FLOODS, type Flood, headersOf, IN_FLIGHT, SEATS, type Tally, TOKENS } from './heavy-visitor.ts'
+import {
+  FLOODS,
+  type Flood,
+  headersOf,
+  IN_FLIGHT,
+  SEATS,
+  type Tally,
+  TOKENS
+} from './heavy-visitor.ts'
 
 const OTHERS = { visitors: 20, perSecond: 300 }
 
@@ -24,30 +32,41 @@ interface Latency {
 
 export interface SharesResult {
   readonly quiet: Latency
-  readonly floods: readonly (Latency & Tally & { readonly flood: Flood; readonly burstMs: number })[]
+  readonly floods: readonly (Latency &
+    Tally & { readonly flood: Flood; readonly burstMs: number })[]
 }
 
 export const bench = repeated(async (_input, isShort): Promise<SharesResult> => {
   await using nodes = await startNodes(1, {
     flags: ['--http-proxy', '127.0.0.1'],
-    files: { '--tokens': `operate ${OPERATOR}\ncall:seats ${TOKENS.page}\nowned ${TOKENS.owned}\n` },
+    files: {
+      '--tokens': `operate ${OPERATOR}\ncall:seats ${TOKENS.page}\nowned ${TOKENS.owned}\n`
+    },
     classes: { seats: SEATS }
   })
   const url = nodes.url()
   using client = httpClient(url)
-  await using heavy = new Worker(new URL('./heavy-visitor.ts', import.meta.url), { workerData: { url } })
+  await using heavy = new Worker(new URL('./heavy-visitor.ts', import.meta.url), {
+    workerData: { url }
+  })
   const tell = async <T>(order: Flood | 'stop'): Promise<T> => {
     heavy.postMessage(order)
     return (await once(heavy, 'message'))[0]
   }
-  const phase = (name: keyof typeof PHASE_MS) => visit(client, (isShort ? 0.05 : 1) * PHASE_MS[name])
+  const phase = (name: keyof typeof PHASE_MS) =>
+    visit(client, (isShort ? 0.05 : 1) * PHASE_MS[name])
   await phase('warmUp')
   const [quiet, floods]: [number[], SharesResult['floods'][number][]] = [[], []]
   for (const flood of Object.keys(FLOODS) as Flood[]) {
     quiet.push(...(await phase('quiet')))
     await tell(flood)
     const burstMs = figure(Math.max(...(await phase('burst')).filter(Number.isFinite)))
-    floods.push({ flood, burstMs, ...latencyOf(await phase('flooded')), ...(await tell<Tally>('stop')) })
+    floods.push({
+      flood,
+      burstMs,
+      ...latencyOf(await phase('flooded')),
+      ...(await tell<Tally>('stop'))
+    })
   }
   return { quiet: latencyOf(quiet), floods }
 })

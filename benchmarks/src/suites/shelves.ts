@@ -28,14 +28,18 @@ export async function startShelves(...asked: (readonly string[])[]) {
   const cluster = starting.use(await startProxied('rows'))
   await deploy(cluster.url('a'), 'shelf', await classCode(SHELF))
   const clients = asked.map((names) =>
-    starting.adopt(createClient({ nodes: names.map(cluster.url), timeoutMs: 60_000 }), (one) => one.close())
+    starting.adopt(createClient({ nodes: names.map(cluster.url), timeoutMs: 60_000 }), (one) =>
+      one.close()
+    )
   )
   let turn = 0
-  const shelf = (id: string) => (clients[turn++ % clients.length] as Client).object<Shelf>('shelf', id)
+  const shelf = (id: string) =>
+    (clients[turn++ % clients.length] as Client).object<Shelf>('shelf', id)
   const opened = starting.move()
   return {
     cluster,
-    add: (id: string, ...args: Parameters<Shelf['add']>) => eventually(() => shelf(id).add(...args)),
+    add: (id: string, ...args: Parameters<Shelf['add']>) =>
+      eventually(() => shelf(id).add(...args)),
     /** Rejects if the instance has fewer rows than it has added. */
     async check(id: string) {
       const [length, rows] = await eventually(() => shelf(id).size())

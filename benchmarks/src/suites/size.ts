@@ -73,18 +73,33 @@ export async function bench(input = '', isShort = false): Promise<SizeResult> {
   const runs: Run[] = []
   for (const keys of isShort ? [SHORT_KEYS] : named.length > 0 ? named : SIZES)
     runs.push(
-      await run(await filledDatabase(kept ?? temporary.path, keys), keys, isShort ? SHORT_PACE : PACE)
+      await run(
+        await filledDatabase(kept ?? temporary.path, keys),
+        keys,
+        isShort ? SHORT_PACE : PACE
+      )
     )
   return { runs }
 }
 
-async function run(database: string, keys: number, { perSecond, seconds }: typeof PACE): Promise<Run> {
+async function run(
+  database: string,
+  keys: number,
+  { perSecond, seconds }: typeof PACE
+): Promise<Run> {
   // The scrub reads ten copies a second, as it does by default with six million keys.
-  await using cluster = await LargeCluster.create(database, ['--check-every', `${Math.ceil(keys / 10)}s`])
+  await using cluster = await LargeCluster.create(database, [
+    '--check-every',
+    `${Math.ceil(keys / 10)}s`
+  ])
   const filled = figure(cluster.fileBytes / 1e6)
   const phases: Phase[] = []
   // The last node gets no requests, because it is restarted. Before the start there are none at all.
-  const load = (): Load => ({ urls: cluster.nodes.slice(0, -1).map(({ http }) => http), keys, perSecond })
+  const load = (): Load => ({
+    urls: cluster.nodes.slice(0, -1).map(({ http }) => http),
+    keys,
+    perSecond
+  })
   const phase = async (name: string, duty: () => Promise<unknown>): Promise<void> => {
     phases.push(await measure(cluster, name, duty, load()))
     process.stderr.write(`${JSON.stringify(phases.at(-1))}\n`)
@@ -107,7 +122,13 @@ async function run(database: string, keys: number, { perSecond, seconds }: typeo
   const restMsPerSecond = await restingCost(cluster, seconds)
   const counters = await cluster.counters()
   const duties = Object.fromEntries(Object.keys(DUTIES).map((name) => [name, counters[name] ?? 0]))
-  return { keys, phases, duties: duties as Run['duties'], fileMb: { filled, compacted }, restMsPerSecond }
+  return {
+    keys,
+    phases,
+    duties: duties as Run['duties'],
+    fileMb: { filled, compacted },
+    restMsPerSecond
+  }
 }
 
 async function measure(
@@ -169,7 +190,11 @@ async function restart(cluster: LargeCluster): Promise<void> {
 async function scheduledExport(cluster: LargeCluster): Promise<void> {
   await cluster.kill()
   const { program } = await cluster.start(['--backup-every', '1d'])
-  const [line] = await until(() => /^.*"event":"backup.*$/m.exec(program.err), 'the export', DUTY_MS)
+  const [line] = await until(
+    () => /^.*"event":"backup.*$/m.exec(program.err),
+    'the export',
+    DUTY_MS
+  )
   if (!line.includes('objects written')) throw new Error(line)
 }
 

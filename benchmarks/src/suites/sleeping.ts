@@ -11,7 +11,8 @@ export interface SleepingResult {
 
 export const bench = repeated((input, isShort): Promise<SleepingResult> => {
   const runs = isShort ? 4_000 : Number(input ?? 100_000)
-  if (!(runs > 0 && runs % 4 === 0)) throw new RangeError(`${input} is not a number of runs that 4 divides`)
+  if (!(runs > 0 && runs % 4 === 0))
+    throw new RangeError(`${input} is not a number of runs that 4 divides`)
   return runIsolated('workflows/main.ts', ['sleeping', `${runs}`, ...(isShort ? ['--short'] : [])])
 })
 

@@ -78,7 +78,10 @@ export async function bench(input = '30', isShort = false): Promise<SoakResult> 
   const slices: Slice[] = []
   for (let at = 0; at < Math.round((60 * minutes) / seconds); at++) {
     const { latencies, failures } = await ask(network, perSecond, seconds, `slice ${at}`)
-    const held = { ...memoryOf(network.pids), openFiles: figure(usageOf(network.pids).openFiles / NODES) }
+    const held = {
+      ...memoryOf(network.pids),
+      openFiles: figure(usageOf(network.pids).openFiles / NODES)
+    }
     const heaps = await Promise.all([0, 1, 2].map((node) => network.call(node, 'heapBytes')))
     slices.push({
       minute: figure(((at + 1) * seconds) / 60),
@@ -175,6 +178,7 @@ export function show({ minutes, perSecond, slices, beside }: SoakResult): string
 export function growthOf(values: readonly number[]): number {
   const middle = (values.length - 1) / 2
   const slope =
-    sum(values.map((value, at) => value * (at - middle))) / sum(values.map((_, at) => (at - middle) ** 2))
+    sum(values.map((value, at) => value * (at - middle))) /
+    sum(values.map((_, at) => (at - middle) ** 2))
   return (slope * (values.length - 1)) / mean(values)
 }

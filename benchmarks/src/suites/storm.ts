@@ -33,7 +33,8 @@ export async function bench(input?: string, isShort = false): Promise<StormResul
 
 function chosenBy(input: string | undefined, isShort: boolean): string[] {
   const all = Object.keys(ROWS)
-  if (input === undefined) return isShort ? ['values5'] : all.filter((name) => !ROWS[name]!.isOptional)
+  if (input === undefined)
+    return isShort ? ['values5'] : all.filter((name) => !ROWS[name]!.isOptional)
   const names = input.toLowerCase().match(/[^,\s]+/g)
   if (names === null || !names.every((name) => all.includes(name)))
     throw new RangeError(`${input} is not a list of rows. The rows are ${all.join(', ')}.`)

@@ -39,7 +39,8 @@ export async function bench(commit = 'HEAD', isShort = false): Promise<BytesResu
   const programs = Object.values(await installProjects(folder.path, commit)).map((project) =>
     join(project, 'program.mjs')
   )
-  for (const program of programs) cpSync(join(import.meta.dirname, '../pair/bytes-peer.mjs'), program)
+  for (const program of programs)
+    cpSync(join(import.meta.dirname, '../pair/bytes-peer.mjs'), program)
   const words = [JSON.stringify(plan), join(folder.path, 'gateway'), ...programs]
   return { plan, samples: await runIsolated<Samples>('pair/bytes.ts', words) }
 }

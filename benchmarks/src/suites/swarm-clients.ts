@@ -80,7 +80,9 @@ export function httpClients(port: number): Clients {
     join(done) {
       const hash = newHash()
       const socket = connect({ host: HOST, port, timeout: GIVE_UP_MS })
-      socket.write(`GET /announce?info_hash=${hash}&peer_id=${hash}&port=1&left=1&compact=1 HTTP/1.0\r\n\r\n`)
+      socket.write(
+        `GET /announce?info_hash=${hash}&peer_id=${hash}&port=1&left=1&compact=1 HTTP/1.0\r\n\r\n`
+      )
       let outcome: Outcome = 'refused'
       // The gateway closes first, or this process would run out of ports.
       const end = () => {

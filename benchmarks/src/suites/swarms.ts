@@ -10,10 +10,21 @@ import { type HalleyProgram, startHalley } from '../systems/halley-http.ts'
 import { portOf } from './bittorrent-client.ts'
 import { type Clients, dhtClients, httpClients, type Outcome, udpClients } from './swarm-clients.ts'
 
-const FLAGS = ['--bittorrent', '127.0.0.1:0', '--tracker', '127.0.0.1:0', '--announce-rate-all', '1000000']
+const FLAGS = [
+  '--bittorrent',
+  '127.0.0.1:0',
+  '--tracker',
+  '127.0.0.1:0',
+  '--announce-rate-all',
+  '1000000'
+]
 /** It adds a peer, so that a lookup which it has served can be told from a refused one. */
 const POLICY = `export default { perClient: { sample: 30 }, onGet: ({ payload }) => [...payload.peers, { ip: '127.0.0.1', port: 2 }] }`
-const CHOICES = { size: ['one', 'three'], policy: ['plain', 'policy'], way: ['udp', 'http', 'dht'] } as const
+const CHOICES = {
+  size: ['one', 'three'],
+  policy: ['plain', 'policy'],
+  way: ['udp', 'http', 'dht']
+} as const
 const PHASES_MS = {
   full: { warmUp: 7_000, peak: 3_000, overload: 10_000 },
   short: { warmUp: 1_000, peak: 1_000, overload: 4_000 }
@@ -42,7 +53,8 @@ interface Row extends Awaited<ReturnType<typeof overload>> {
 export async function bench(input = '', isShort = false): Promise<Row[]> {
   const words: string[] = input.toLowerCase().match(/[^,\s]+/g) ?? []
   const known: string[] = Object.values(CHOICES).flat()
-  if (words.some((word) => !known.includes(word))) throw new RangeError(`Choose among ${known.join(', ')}.`)
+  if (words.some((word) => !known.includes(word)))
+    throw new RangeError(`Choose among ${known.join(', ')}.`)
   const chosen = (all: readonly string[]) => {
     const named = all.filter((one) => words.includes(one))
     return named.length > 0 ? named : all
@@ -50,7 +62,14 @@ export async function bench(input = '', isShort = false): Promise<Row[]> {
   const rows: Row[] = []
   for (const size of chosen(CHOICES.size))
     for (const policy of chosen(CHOICES.policy))
-      rows.push(...(await measure(size === 'one' ? 1 : 3, policy === 'policy', chosen(CHOICES.way), isShort)))
+      rows.push(
+        ...(await measure(
+          size === 'one' ? 1 : 3,
+          policy === 'policy',
+          chosen(CHOICES.way),
+          isShort
+        ))
+      )
   return rows
 }
 
@@ -70,7 +89,8 @@ async function measure(
   const rows: Row[] = []
   for (const way of ways) {
     const clients: Clients[] = []
-    for (const gateway of gateways) clients.push(stack.use(await clientsOf(gateway, way, hasPolicy)))
+    for (const gateway of gateways)
+      clients.push(stack.use(await clientsOf(gateway, way, hasPolicy)))
     let turn = 0
     const join: Join = (done) => clients[turn++ % size]!.join(done)
     const pools = POOLS[way === 'udp' && !hasPolicy ? 'batched' : 'other']
@@ -119,7 +139,11 @@ async function startGateways(
   return all
 }
 
-async function clientsOf({ bittorrent }: HalleyProgram, way: string, hasPolicy: boolean): Promise<Clients> {
+async function clientsOf(
+  { bittorrent }: HalleyProgram,
+  way: string,
+  hasPolicy: boolean
+): Promise<Clients> {
   if (way === 'dht') return dhtClients(portOf(bittorrent?.mainline[0]), hasPolicy)
   const port = portOf(bittorrent?.tracker)
   return way === 'udp' ? udpClients(port) : httpClients(port)
@@ -180,7 +204,9 @@ async function slowestOfFew(join: Join): Promise<number | null> {
   const begun = performance.now()
   const all = Promise.all(Array.from({ length: 12 }, () => new Promise(join)))
   const outcomes = await Promise.race([all, setTimeout(PROMPT_MS, undefined, { ref: false })])
-  return outcomes?.every((outcome) => outcome === 'served') ? figure(performance.now() - begun) : null
+  return outcomes?.every((outcome) => outcome === 'served')
+    ? figure(performance.now() - begun)
+    : null
 }
 
 export function show(rows: readonly Row[]): string {

@@ -54,7 +54,13 @@ async function measure(size: number, plan: typeof FULL): Promise<UnseenResult> {
     const swarm = children.use(await startSwarm(system, plan))
     const bootstrap = await swarm.call('found')
     const { nodes } = await swarm.call('grow', bootstrap, size, plan.limitMs)
-    networks.push({ system, nodes, swarm, bootstrap, costs: { put: [] as Costs, get: [] as Costs } })
+    networks.push({
+      system,
+      nodes,
+      swarm,
+      bootstrap,
+      costs: { put: [] as Costs, get: [] as Costs }
+    })
   }
   const rest = async (swarm: Child) => {
     await swarm.call('wait', plan.settleMs)

@@ -53,19 +53,27 @@ interface Result {
 }
 
 export async function bench(input: string | undefined, isShort: boolean): Promise<Result> {
-  if (!isInstalled('etcd')) throw new RangeError('This suite needs etcd. Debian has it in etcd-server.')
+  if (!isInstalled('etcd'))
+    throw new RangeError('This suite needs etcd. Debian has it in etcd-server.')
   const cards = Number(input ?? CARDS)
-  if (!Number.isInteger(cards) || cards < 2) throw new RangeError(`${input} is not a number of cards.`)
+  if (!Number.isInteger(cards) || cards < 2)
+    throw new RangeError(`${input} is not a number of cards.`)
   const [watchers, writes] = isShort ? [10, 2] : [200, 15]
   await using folder = await temporaryFolder()
   await using stack = new AsyncDisposableStack()
-  const etcd = stack.adopt(await startEtcd({ nodes: 1, rttMs: 0 }, folder.path), (one) => one.stop())
+  const etcd = stack.adopt(await startEtcd({ nodes: 1, rttMs: 0 }, folder.path), (one) =>
+    one.stop()
+  )
   const nodes = stack.use(await startNodes(1, { classes: { board: BOARD_CLASS } }))
   const users = await Promise.all(Array.from({ length: watchers }, () => createUser()))
-  const ways = [etcdWay(etcd.urls[0] as string, etcd.pids, cards), ...halleyWays(nodes, cards, users)]
+  const ways = [
+    etcdWay(etcd.urls[0] as string, etcd.pids, cards),
+    ...halleyWays(nodes, cards, users)
+  ]
   const groups: Group[] = []
   for (const way of ways) groups.push(await Group.start(way, watchers))
-  for (let at = 1; at <= WARM_UP_WRITES + writes; at++) for (const group of groups) await group.write(at)
+  for (let at = 1; at <= WARM_UP_WRITES + writes; at++)
+    for (const group of groups) await group.write(at)
   return { watchers, writes, rows: groups.map((group) => group.row) }
 }
 
@@ -105,7 +113,8 @@ class Group {
       const isCurrent = write === this.#awaited.write && cards[write % way.cards]?.done === true
       if (isCurrent && --this.#awaited.left === 0) this.#awaited.resolve()
     }
-    for (let at = 0; at < watchers; at++) way.watch(show, at).catch((error) => this.#awaited.reject(error))
+    for (let at = 0; at < watchers; at++)
+      way.watch(show, at).catch((error) => this.#awaited.reject(error))
   }
 
   async write(write: number): Promise<void> {
@@ -153,7 +162,10 @@ function etcdWay(url: string, pids: readonly number[], cards: number): Way {
 function halleyWays(nodes: Nodes, cards: number, users: readonly User[]): Way[] {
   const { pids } = nodes
   const writer = nodes.client()
-  const follow = async (states: AsyncIterable<{ value?: unknown; error?: unknown }>, show: Show) => {
+  const follow = async (
+    states: AsyncIterable<{ value?: unknown; error?: unknown }>,
+    show: Show
+  ) => {
     for await (const { value, error } of states) if (error === undefined) show(value as Board)
   }
   const instanceOf = (client: Client, id: string) => client.object<BoardClass>('board', id)
@@ -199,8 +211,14 @@ function halleyWays(nodes: Nodes, cards: number, users: readonly User[]): Way[] 
 }
 
 /** Reads an endless response until its server stops. @param body makes the request a POST */
-async function readLines(url: string, body: object | undefined, take: (line: string) => void): Promise<void> {
-  const asked = request(url, { method: body ? 'POST' : 'GET', agent: false }).end(JSON.stringify(body))
+async function readLines(
+  url: string,
+  body: object | undefined,
+  take: (line: string) => void
+): Promise<void> {
+  const asked = request(url, { method: body ? 'POST' : 'GET', agent: false }).end(
+    JSON.stringify(body)
+  )
   const [response] = (await once(asked, 'response')) as [IncomingMessage]
   let begun = ''
   for await (const text of response.setEncoding('utf8')) {
@@ -224,7 +242,13 @@ export function show({ watchers, writes, rows }: Result): string {
         'writer and watchers, ms',
         'both, as a multiple of etcd'
       ],
-      rows.map((row) => [row.name, count(row.bytes), row.serverMs, row.programMs, ratio(allMs(row), etcdMs)])
+      rows.map((row) => [
+        row.name,
+        count(row.bytes),
+        row.serverMs,
+        row.programMs,
+        ratio(allMs(row), etcdMs)
+      ])
     )
   ].join('\n\n')
 }

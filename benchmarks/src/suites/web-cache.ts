@@ -43,7 +43,9 @@ export async function bench(_input?: string, isShort = false): Promise<WebCacheR
     return address
   }
   const rate = async (url: string): Promise<number> => {
-    const said = await programs.start('wrk', ['-t1', `-c${CLIENTS}`, `-d${seconds}s`, url]).succeeds()
+    const said = await programs
+      .start('wrk', ['-t1', `-c${CLIENTS}`, `-d${seconds}s`, url])
+      .succeeds()
     if (/Non-2xx|Socket errors/.test(said)) throw new Error(`requests have failed:\n${said}`)
     return Number(/Requests\/sec:\s*([\d.]+)/.exec(said)?.[1])
   }

@@ -22,16 +22,21 @@ export interface WorkflowsResult {
   readonly rounds: { readonly firstMs: number; readonly lastMs: number }
 }
 
-export const bench = repeated(async (_input, isShort): Promise<WorkflowsResult & { server: string }> => {
-  if (!isInstalled('temporal'))
-    throw new RangeError(
-      'This suite needs the program temporal. conda-forge has it in the package temporalio-cli.'
-    )
-  await installTemporalSdk()
-  const [, server = ''] =
-    /Server ([\d.]+)/.exec(await new Program('temporal', ['--version']).succeeds()) ?? []
-  return { server, ...(await runIsolated<WorkflowsResult>('workflows/main.ts', isShort ? ['--short'] : [])) }
-})
+export const bench = repeated(
+  async (_input, isShort): Promise<WorkflowsResult & { server: string }> => {
+    if (!isInstalled('temporal'))
+      throw new RangeError(
+        'This suite needs the program temporal. conda-forge has it in the package temporalio-cli.'
+      )
+    await installTemporalSdk()
+    const [, server = ''] =
+      /Server ([\d.]+)/.exec(await new Program('temporal', ['--version']).succeeds()) ?? []
+    return {
+      server,
+      ...(await runIsolated<WorkflowsResult>('workflows/main.ts', isShort ? ['--short'] : []))
+    }
+  }
+)
 
 export function show(runs: Runs<WorkflowsResult & { server: string }>): string {
   const [{ server, rates }] = runs
@@ -42,7 +47,10 @@ export function show(runs: Runs<WorkflowsResult & { server: string }>): string {
       rates.map(({ system }, at) => ({
         '': system,
         'steps a second': across(runs, (run) => rateAt(run, at).perSecond),
-        'times Temporal’s': across(runs, (run) => rateAt(run, at).perSecond / rateAt(run, -1).perSecond),
+        'times Temporal’s': across(
+          runs,
+          (run) => rateAt(run, at).perSecond / rateAt(run, -1).perSecond
+        ),
         'CPU for a step, µs': across(runs, (run) => rateAt(run, at).cpuUs)
       }))
     ),

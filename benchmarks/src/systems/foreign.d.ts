@@ -20,7 +20,11 @@ declare module 'hyperdht' {
     lookup(topic: Uint8Array): AsyncIterable<{ readonly peers: readonly unknown[] }>
     fullyBootstrapped(): Promise<void>
     address(): { readonly port: number }
-    mutablePut(pair: KeyPair, value: Uint8Array, options: { readonly seq: number }): Promise<unknown>
+    mutablePut(
+      pair: KeyPair,
+      value: Uint8Array,
+      options: { readonly seq: number }
+    ): Promise<unknown>
     mutableGet(
       publicKey: Uint8Array,
       options: { latest: boolean }
@@ -33,7 +37,9 @@ declare module 'hyperswarm' {
   import { EventEmitter } from 'node:events'
 
   export default class Hyperswarm extends EventEmitter {
-    constructor(options: { readonly bootstrap: readonly { readonly host: string; readonly port: number }[] })
+    constructor(options: {
+      readonly bootstrap: readonly { readonly host: string; readonly port: number }[]
+    })
     join(
       topic: Uint8Array,
       roles: { readonly server: boolean; readonly client: boolean }
@@ -67,7 +73,11 @@ declare module 'bittorrent-dht' {
     announce(infoHash: Buffer, port: number, done: Done<number>): void
     lookup(infoHash: Buffer, done: Done<number>): void
     put(item: Item, done: Done<Buffer>): void
-    get(target: Buffer, options: { readonly cache: boolean }, done: Done<{ readonly v: Buffer } | null>): void
+    get(
+      target: Buffer,
+      options: { readonly cache: boolean },
+      done: Done<{ readonly v: Buffer } | null>
+    ): void
     destroy(done: Done<void>): void
   }
 }

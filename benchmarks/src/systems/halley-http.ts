@@ -20,7 +20,17 @@ export async function startHalley(
   options: readonly string[] = []
 ): Promise<HalleyProgram> {
   const joins = bootstrap.flatMap((address) => ['--bootstrap', address])
-  const words = [LAUNCHER, 'start', '--json', '--data', data, '--http', '127.0.0.1:0', ...joins, ...options]
+  const words = [
+    LAUNCHER,
+    'start',
+    '--json',
+    '--data',
+    data,
+    '--http',
+    '127.0.0.1:0',
+    ...joins,
+    ...options
+  ]
   const program = new Program(process.execPath, words, { stderr: 'inherit' })
   const started = JSON.parse(await program.says('"started"'))
   return { ...started, pid: program.child.pid, [Symbol.asyncDispose]: () => program.stop() }
@@ -47,7 +57,8 @@ export const start: Start = async ({ bootstrap, data }) => {
   return {
     addresses: node.addresses,
     pids: [node.pid],
-    put: (key, value) => client.put(key, JSON.stringify({ value: Buffer.from(value).toString('latin1') })),
+    put: (key, value) =>
+      client.put(key, JSON.stringify({ value: Buffer.from(value).toString('latin1') })),
     get: async (key) => {
       const value = await client.get(key)
       return typeof value === 'string' ? Buffer.from(value, 'latin1') : value
@@ -62,5 +73,7 @@ export const start: Start = async ({ bootstrap, data }) => {
 
 function refusal(status: number, body: string): Error {
   const { error } = JSON.parse(body) as { error?: { code?: string } }
-  return Object.assign(new Error(`HTTP ${status}: ${body}`), { code: error?.code ?? `HTTP_${status}` })
+  return Object.assign(new Error(`HTTP ${status}: ${body}`), {
+    code: error?.code ?? `HTTP_${status}`
+  })
 }

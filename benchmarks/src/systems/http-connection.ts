@@ -17,7 +17,9 @@ export interface HttpConnection extends Disposable {
 
 export async function openHttp(url: string): Promise<HttpConnection> {
   const { hostname, port, host } = new URL(url)
-  const socket = connect({ host: hostname, port: Number(port), noDelay: true }).setEncoding('latin1')
+  const socket = connect({ host: hostname, port: Number(port), noDelay: true }).setEncoding(
+    'latin1'
+  )
   await once(socket, 'connect')
   let text = ''
   let asked: PromiseWithResolvers<{ status: number; body: string }> | undefined
@@ -39,9 +41,12 @@ export async function openHttp(url: string): Promise<HttpConnection> {
       if (!socket.writable) return Promise.reject(new Error('the connection was closed'))
       asked = Promise.withResolvers()
       const json = body === undefined ? '' : JSON.stringify(body)
-      const about = json && `content-type: application/json\r\ncontent-length: ${Buffer.byteLength(json)}\r\n`
+      const about =
+        json && `content-type: application/json\r\ncontent-length: ${Buffer.byteLength(json)}\r\n`
       const others = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
-      socket.write(`${method} ${path} HTTP/1.1\r\nhost: ${host}\r\n${others.join('')}${about}\r\n${json}`)
+      socket.write(
+        `${method} ${path} HTTP/1.1\r\nhost: ${host}\r\n${others.join('')}${about}\r\n${json}`
+      )
       return asked.promise
     },
     [Symbol.dispose]: () => socket.destroy()

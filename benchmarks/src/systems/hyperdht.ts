@@ -16,7 +16,8 @@ export const start: StartInMemory = async ({ bootstrap, isVisitor = false }) => 
   const sequence = createSequence()
   return {
     addresses: [String(node.address().port)],
-    put: async (key, value) => void (await node.mutablePut(pairOf(key), value, { seq: sequence() })),
+    put: async (key, value) =>
+      void (await node.mutablePut(pairOf(key), value, { seq: sequence() })),
     get: async (key) => {
       const found = await node.mutableGet(pairOf(key).publicKey, { latest: true })
       if (found === null) throw absent(key)

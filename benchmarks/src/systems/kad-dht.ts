@@ -49,7 +49,8 @@ export async function startAt(
     put: (key, value) => node.contentRouting.put(encoder.encode(`/bench/${key}`), value),
     get: (key) => node.contentRouting.get(encoder.encode(`/bench/${key}`)),
     // No event says that a node has joined, but a lookup waits for that.
-    joined: () => Array.fromAsync(node.peerRouting.getClosestPeers(node.peerId.toMultihash().bytes)),
+    joined: () =>
+      Array.fromAsync(node.peerRouting.getClosestPeers(node.peerId.toMultihash().bytes)),
     connections: () => node.getConnections().length,
     stop: async () => node.stop()
   }

@@ -13,7 +13,17 @@ export const start: Start = async ({ bootstrap }) => {
   // One number for UDP and the proxy's TCP. It lies below the ephemeral ports, which the UDP sockets of other DHTs may hold.
   const port = String(await freePorts(1))
   const joins = bootstrap.flatMap((address) => ['-b', `127.0.0.1:${address}`])
-  const words = ['-s', '--no-rate-limit', '-n', NETWORK, '-p', port, '--proxyserver', port, ...joins]
+  const words = [
+    '-s',
+    '--no-rate-limit',
+    '-n',
+    NETWORK,
+    '-p',
+    port,
+    '--proxyserver',
+    port,
+    ...joins
+  ]
   const http = httpClient(`http://127.0.0.1:${port}`)
   const program = new Program('dhtnode', words, { stdin: 'ignore', stderr: 'inherit' })
   await eventually(() => http.ask('GET', '/'))
@@ -24,7 +34,8 @@ export const start: Start = async ({ bootstrap }) => {
     put: async (key, value) => {
       const body = JSON.stringify({ data: Buffer.from(value).toString('base64') })
       const { status } = await http.ask('POST', pathOf(key), body)
-      if (status !== 200) throw Object.assign(new Error(`HTTP ${status}`), { code: `HTTP_${status}` })
+      if (status !== 200)
+        throw Object.assign(new Error(`HTTP ${status}`), { code: `HTTP_${status}` })
     },
     get: async (key) => {
       const [line = ''] = (await http.ask('GET', pathOf(key))).body.split('\n')

@@ -11,7 +11,10 @@ export function isInstalled(program: string): boolean {
 }
 
 /** Installs packages that are no dependencies of Halley. Needs the npm registry, unless they are in the folder already. */
-export async function installPackages(folder: string, ...packages: readonly string[]): Promise<void> {
+export async function installPackages(
+  folder: string,
+  ...packages: readonly string[]
+): Promise<void> {
   if (existsSync(join(folder, 'package-lock.json'))) return
   const words = ['install', '--prefix', folder, '--ignore-scripts', '--no-audit', ...packages]
   await new Program('npm', words, { stdin: 'ignore' }).succeeds()
@@ -32,9 +35,11 @@ export function httpClient(url: string) {
       headers: Record<string, string> = {}
     ) {
       const length = body === '' ? {} : { 'content-length': String(Buffer.byteLength(body)) }
-      const asked = request(new URL(path, url), { agent, method, headers: { ...length, ...headers } }).end(
-        body
-      )
+      const asked = request(new URL(path, url), {
+        agent,
+        method,
+        headers: { ...length, ...headers }
+      }).end(body)
       const [answer] = await once(asked, 'response')
       const parts: Buffer[] = []
       for await (const part of answer) parts.push(part)

@@ -54,7 +54,11 @@ async function connectRedis(port: number) {
       const asked = Promise.withResolvers<Buffer | null>()
       waiting.push(asked)
       const parts = words.map((word) => Buffer.from(word as string))
-      const each = parts.flatMap((part) => [Buffer.from(`$${part.length}\r\n`), part, Buffer.from('\r\n')])
+      const each = parts.flatMap((part) => [
+        Buffer.from(`$${part.length}\r\n`),
+        part,
+        Buffer.from('\r\n')
+      ])
       socket.write(Buffer.concat([Buffer.from(`*${words.length}\r\n`), ...each]))
       return asked.promise
     },

@@ -37,7 +37,9 @@ export interface System {
 export type Start = (options: StartOptions) => Promise<System>
 
 /** Starts a system that can do without a folder. */
-export type StartInMemory = (options: Omit<StartOptions, 'data'> & { data?: string }) => Promise<System>
+export type StartInMemory = (
+  options: Omit<StartOptions, 'data'> & { data?: string }
+) => Promise<System>
 
 /** The error of a get that finds nothing. */
 export function absent(key: string): Error {

@@ -57,7 +57,12 @@ async function startHalley(count: number, url: string) {
   }
 }
 
-async function runChecked({ run }: Contender, to: string, rounds: number, width: number): Promise<void> {
+async function runChecked(
+  { run }: Contender,
+  to: string,
+  rounds: number,
+  width: number
+): Promise<void> {
   const sum = await run(to, rounds, width)
   if (sum !== rounds * width) throw new Error(`a run of ${rounds * width} steps has counted ${sum}`)
 }
@@ -91,7 +96,10 @@ async function roundsOf(halley: Contender, url: string): Promise<WorkflowsResult
     arrivals.set(`/timed/${run}`, times)
     await runChecked(halley, `${url}timed/${run}`, 100, 3)
     // A round has three requests, so every third arrival begins one.
-    const pauses = Array.from({ length: 99 }, (_, round) => times[3 * round + 3]! - times[3 * round]!)
+    const pauses = Array.from(
+      { length: 99 },
+      (_, round) => times[3 * round + 3]! - times[3 * round]!
+    )
     first.push(...pauses.slice(0, 10))
     last.push(...pauses.slice(-10))
   }

@@ -45,7 +45,9 @@ export async function startTemporal() {
   await server.prints(port)
   await writeFile(join(HOME, 'workflows.cjs'), WORKFLOWS)
   await writeFile(join(HOME, 'worker.mjs'), WORKER)
-  const worker = new Program(process.execPath, [join(HOME, 'worker.mjs'), address], { limitMs: 120_000 })
+  const worker = new Program(process.execPath, [join(HOME, 'worker.mjs'), address], {
+    limitMs: 120_000
+  })
   await worker.says('working')
   const { Client, Connection } = createRequire(join(HOME, 'package.json'))('@temporalio/client')
   const connection = await Connection.connect({ address })

@@ -27,7 +27,8 @@ html .VPDoc.has-aside .content .content-container { max-width: 920px }`
 
 export default defineConfig({
   title: 'Halley',
-  description: 'An active distributed key-value store: the objects that you store in it run their own code.',
+  description:
+    'An active distributed key-value store: the objects that you store in it run their own code.',
   srcDir: 'pages',
   outDir: 'dist',
   head: [
@@ -49,7 +50,8 @@ export default defineConfig({
     attrs: { disable: true },
     config(markdown) {
       const { code_inline: code } = markdown.renderer.rules
-      markdown.renderer.rules.code_inline = (...parts) => code(...parts).replace('<code', '<code v-pre')
+      markdown.renderer.rules.code_inline = (...parts) =>
+        code(...parts).replace('<code', '<code v-pre')
     }
   },
   themeConfig: {

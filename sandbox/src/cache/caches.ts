@@ -70,7 +70,10 @@ export class Caches {
       parts.executor.run({ ...request, cache }, fairness, onReply)
     }
     const take: Batch['take'] = (outcome, index) =>
-      batch.take(outcome.ok && outcome.chain === undefined ? { ...outcome, cacheStamp } : outcome, index)
+      batch.take(
+        outcome.ok && outcome.chain === undefined ? { ...outcome, cacheStamp } : outcome,
+        index
+      )
     return [
       { ...batch, events: batch.events.slice(0, 1), take },
       {
@@ -125,10 +128,16 @@ export class Caches {
 }
 
 /** The heap that an event has made or changed, if there is one. @param entry what the event began with */
-function changed(hash: string, entry: Entry | undefined, { cache }: MachineReply): Entry | undefined {
+function changed(
+  hash: string,
+  entry: Entry | undefined,
+  { cache }: MachineReply
+): Entry | undefined {
   const { heap, overwritten } = cache ?? {}
   if (heap === undefined) return undefined
-  return entry && overwritten ? { hash, heap, before: { heap: entry.heap, overwritten } } : { hash, heap }
+  return entry && overwritten
+    ? { hash, heap, before: { heap: entry.heap, overwritten } }
+    : { hash, heap }
 }
 
 function bytesOf({ heap, before }: Entry): number {

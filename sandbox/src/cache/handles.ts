@@ -31,7 +31,10 @@ export class Handles {
     this.#interpreter = interpreter
     const { host } = interpreter.instance
     const native = interpreter.instance.native as Record<ExportName, Instance['native'][ExportName]>
-    const after = (name: ExportName, note: (result: number, operands: (number | bigint)[]) => void): void => {
+    const after = (
+      name: ExportName,
+      note: (result: number, operands: (number | bigint)[]) => void
+    ): void => {
       const original = native[name]
       native[name] = (...operands) => {
         const result = original(...operands)
@@ -39,7 +42,8 @@ export class Handles {
         return result
       }
     }
-    for (const name of REFERENCES) after(name, (result) => result !== 0 && this.#references.add(result))
+    for (const name of REFERENCES)
+      after(name, (result) => result !== 0 && this.#references.add(result))
     after('getArrayBuffer', (result) => this.#blocks.push(result))
     after('freeValue', (_, [, value]) => this.#references.delete(value as Pointer))
     const { call } = host

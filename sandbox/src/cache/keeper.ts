@@ -42,7 +42,9 @@ export class Keeper {
   begin({ image }: Program, { heap }: CacheRequest): number {
     const images = this.#images
     const isHeld =
-      heap !== undefined && heap.stamp === this.#held?.stamp && images.restores === this.#held.restores
+      heap !== undefined &&
+      heap.stamp === this.#held?.stamp &&
+      images.restores === this.#held.restores
     this.#held = undefined
     if (heap === undefined) images.restore(image)
     else {
@@ -91,7 +93,11 @@ export class Keeper {
     const written = this.#images.takeWritten(oldTop + MARGIN)
     const buffer = this.#bufferFor(top, heap?.buffer)
     const overwritten = heap && this.#update(written, buffer)
-    this.#copy(heap === undefined ? this.#whole(top) : [oldTop + MARGIN, top + MARGIN], buffer, 'out')
+    this.#copy(
+      heap === undefined ? this.#whole(top) : [oldTop + MARGIN, top + MARGIN],
+      buffer,
+      'out'
+    )
     const kept = { stamp, buffer, top, memory: meters.memory.value, collected }
     this.#hold(kept)
     return { cache: { heap: kept, ...(overwritten && { overwritten }) } }

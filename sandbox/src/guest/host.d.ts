@@ -97,7 +97,12 @@ export type Decoded = [bytes: Uint8Array, read: number, error: string | null]
 /** Runs one of the host's operations (../web/operations.ts). Null means that the input is invalid. */
 export function host(name: 'random', length: number, draw: number): Uint8Array
 export function host(name: 'atob' | 'btoa' | 'encoding', text: string): string | null
-export function host(name: 'toBase64', bytes: Uint8Array, isUrl: boolean, omitsPadding: boolean): string
+export function host(
+  name: 'toBase64',
+  bytes: Uint8Array,
+  isUrl: boolean,
+  omitsPadding: boolean
+): string
 export function host(name: 'toHex', bytes: Uint8Array): string
 export function host(
   name: 'fromBase64',
@@ -108,7 +113,11 @@ export function host(
 ): Decoded
 export function host(name: 'fromHex', text: string, room: number): Decoded
 export function host(name: 'encode', text: string): Uint8Array
-export function host(name: 'encodeInto', text: string, room: number): [read: number, bytes: Uint8Array]
+export function host(
+  name: 'encodeInto',
+  text: string,
+  room: number
+): [read: number, bytes: Uint8Array]
 export function host(
   name: 'decode',
   bytes: Uint8Array,
@@ -117,11 +126,20 @@ export function host(
   isStream: boolean
 ): [text: string, read: number] | null
 export function host(name: 'parseUrl', url: string, base: string | null): UrlParts | null
-export function host(name: 'changeUrl', url: string, part: keyof UrlParts, value: string): UrlParts | null
+export function host(
+  name: 'changeUrl',
+  url: string,
+  part: keyof UrlParts,
+  value: string
+): UrlParts | null
 export function host(name: 'parseQuery', query: string): string[][]
 export function host(name: 'writeQuery', pairs: string[][]): string
 export function host(name: 'parseUrlencoded', body: Uint8Array): ParsedForm
-export function host(name: 'parseMultipart', contentType: string, body: Uint8Array): ParsedForm | null
+export function host(
+  name: 'parseMultipart',
+  contentType: string,
+  body: Uint8Array
+): ParsedForm | null
 export function host(
   name: 'intl',
   kind: string,
@@ -132,7 +150,11 @@ export function host(
 export function host<Value>(name: 'subtle', operation: string, request: object): Settled<Value>
 
 // The operations of workflows (../web/runs.ts).
-export function host<Value>(name: 'measure', boxed: { value: Value }, isCopied: boolean): Measured<Value>
+export function host<Value>(
+  name: 'measure',
+  boxed: { value: Value },
+  isCopied: boolean
+): Measured<Value>
 /** Runs a turn: the workflow's function, with the time and the seed of one journal entry. Returns the steps left for further entries, or where it paused. */
 export function host(
   name: 'continue',

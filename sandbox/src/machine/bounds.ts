@@ -11,7 +11,10 @@ export class Bounds {
   // Caches the results of `lower`, because callers usually pass the same limits each time. Lowered limits map to themselves.
   readonly #lowered = new WeakMap<RunLimits, RunLimits>()
 
-  constructor({ limits, frameBytes }: { limits: AttemptLimits; frameBytes: number }, overheads: Overheads) {
+  constructor(
+    { limits, frameBytes }: { limits: AttemptLimits; frameBytes: number },
+    overheads: Overheads
+  ) {
     this.limits = limits
     this.frameBytes = frameBytes
     this.overheads = overheads
@@ -28,7 +31,10 @@ export class Bounds {
 }
 
 /** For code that no operator has deployed: only enough for small values. */
-export const STRANGERS_BOUNDS = new Bounds(ATTEMPT, attemptOverheads(ATTEMPT.limits, INPUT.smallBytes))
+export const STRANGERS_BOUNDS = new Bounds(
+  ATTEMPT,
+  attemptOverheads(ATTEMPT.limits, INPUT.smallBytes)
+)
 
 /** For the buckets of topics: a signature on top, which takes 50,000 steps. An announcement would otherwise wait for a worker to start. */
 export const BUCKET_BOUNDS = new Bounds(

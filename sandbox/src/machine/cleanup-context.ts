@@ -50,13 +50,18 @@ export class CleanupContext {
   #noteQueued(): void {
     const { heap } = this.#interpreter
     let job = heap.word(this.#jobs + JOB.previous)
-    for (; job !== this.#jobs && !this.#queuedByCleanup.has(job); job = heap.word(job + JOB.previous))
+    for (
+      ;
+      job !== this.#jobs && !this.#queuedByCleanup.has(job);
+      job = heap.word(job + JOB.previous)
+    )
       this.#queuedByCleanup.set(job, this.#isCleanup)
   }
 
   #isOfCleanup(job: number): boolean {
     const { heap, functionPrototype } = this.#interpreter
-    if (heap.word(job + JOB.count) !== REACTION_ARGUMENTS) return this.#queuedByCleanup.get(job) === true
+    if (heap.word(job + JOB.count) !== REACTION_ARGUMENTS)
+      return this.#queuedByCleanup.get(job) === true
     const made = heap.objectAt(job + JOB.resolve) || heap.objectAt(job + JOB.handler)
     return made !== 0 && heap.prototypeOf(made) === functionPrototype.ofCleanup
   }

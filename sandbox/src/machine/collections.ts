@@ -168,7 +168,10 @@ class Writer {
   #flattened(at: number): string {
     this.#spend(OBJECT_STEPS)
     const rope = this.#heap.word(at)
-    return this.#heap.textAt(at) ?? this.#flattened(rope + ROPE.left) + this.#flattened(rope + ROPE.right)
+    return (
+      this.#heap.textAt(at) ??
+      this.#flattened(rope + ROPE.left) + this.#flattened(rope + ROPE.right)
+    )
   }
 
   /** Two's complement, little endian, without the bytes that only repeat the sign. */
@@ -237,7 +240,8 @@ class Writer {
     for (let slot = 0; slot < count; slot++) {
       const flags = heap.flagsAt(object, slot)
       const atom = heap.atomAt(object, slot)
-      if (atom === DELETED || (flags & ENUMERABLE_VALUE.flags) === 0 || !heap.isNamed(atom)) continue
+      if (atom === DELETED || (flags & ENUMERABLE_VALUE.flags) === 0 || !heap.isNamed(atom))
+        continue
       if ((flags & ENUMERABLE_VALUE.mask) !== ENUMERABLE_VALUE.flags) throw UNUSUAL
       slots.push(atom, values + 8 * slot)
     }
@@ -270,7 +274,8 @@ class Writer {
   #elements(array: number, depth: number): void {
     const heap = this.#heap
     const lengthAt = heap.word(array + OBJECT.properties)
-    const length = heap.word(lengthAt + 4) === TYPE.integer ? heap.word(lengthAt) : Number.POSITIVE_INFINITY
+    const length =
+      heap.word(lengthAt + 4) === TYPE.integer ? heap.word(lengthAt) : Number.POSITIVE_INFINITY
     const items = heap.isDense(array) ? this.#dense(array) : this.#sparse(array)
     if (items.length < length) items.push(HOLE)
     this.#body.byte(TAG.array)
@@ -279,7 +284,10 @@ class Writer {
   }
 
   #dense(array: number): number[] {
-    const [start, count] = [this.#heap.word(array + OBJECT.second), this.#heap.word(array + OBJECT.third)]
+    const [start, count] = [
+      this.#heap.word(array + OBJECT.second),
+      this.#heap.word(array + OBJECT.third)
+    ]
     const items: number[] = []
     for (let index = 0; index < count; index++) items.push(start + 8 * index)
     return items
@@ -288,7 +296,8 @@ class Writer {
   #sparse(array: number): number[] {
     const slots = this.#slotsOf(array)
     const found = new Map<number, number>()
-    for (let at = 0; at < slots.length; at += 2) found.set(slots[at]! - INTEGER_ATOM, slots[at + 1]!)
+    for (let at = 0; at < slots.length; at += 2)
+      found.set(slots[at]! - INTEGER_ATOM, slots[at + 1]!)
     const items: number[] = []
     while (found.has(items.length)) items.push(found.get(items.length)!)
     return items

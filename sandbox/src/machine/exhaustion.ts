@@ -17,7 +17,11 @@ export interface Budget {
 /** The allocator's block can be this much larger than the requested size, so allocations only succeed for certain this far below a limit. */
 export const LARGEST_REMAINDER = 24
 
-export const HANDLER_NAMES = { instructions: 'instructions', steps: 'steps', memory: 'memoryBytes' } as const
+export const HANDLER_NAMES = {
+  instructions: 'instructions',
+  steps: 'steps',
+  memory: 'memoryBytes'
+} as const
 
 /** Sets the meters of an idle instance to a budget. */
 export function arm({ meters, stackPointer }: Instance, budget: Budget): void {
@@ -55,7 +59,8 @@ export function explain(
   if (stopped instanceof InvocationFailure) return stopped.error
   // V8's own stack overflowed. That takes precedence over any other exhausted budget.
   if (stopped instanceof RangeError) return stackExceeded(doing, budget)
-  if (stopped instanceof ClockForbidden) return { code: 'HANDLER_THREW', message: clockForbidden(doing) }
+  if (stopped instanceof ClockForbidden)
+    return { code: 'HANDLER_THREW', message: clockForbidden(doing) }
   if (stopped instanceof HeapFull) {
     const message = `${doing} and its input need more than the ${formatNumber(instance.memory.length)} bytes that the interpreter has`
     return { code: 'MEMORY_EXCEEDED', message, limit: names.memory }
@@ -70,7 +75,10 @@ export function explain(
     return exceeded('STEPS_EXCEEDED', doing, names.steps, steps, steps, 'native steps')
   if (meters.stackLow.value >>> 0 < meters.stackLimit.value) return stackExceeded(doing, budget)
   if (stopped instanceof WebAssembly.RuntimeError || stopped instanceof InterpreterFault) {
-    return { code: 'SANDBOX_FAULT', message: `${doing} made the interpreter fail: ${stopped.message}` }
+    return {
+      code: 'SANDBOX_FAULT',
+      message: `${doing} made the interpreter fail: ${stopped.message}`
+    }
   }
   throw stopped
 }

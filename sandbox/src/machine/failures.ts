@@ -37,5 +37,11 @@ export function valueFailure(error: unknown): InvocationFailure {
   if (error instanceof ValueError) return new InvocationFailure(invalidValue(error.message))
   if (!(error instanceof SizeError)) throw error
   const { message, used, allowed } = error
-  return new InvocationFailure({ code: 'STATE_TOO_LARGE', message, limit: 'stateBytes', used, allowed })
+  return new InvocationFailure({
+    code: 'STATE_TOO_LARGE',
+    message,
+    limit: 'stateBytes',
+    used,
+    allowed
+  })
 }

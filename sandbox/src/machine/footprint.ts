@@ -190,7 +190,11 @@ class Walk {
   #links(collection: number): number[] {
     const head = this.#word(collection + OBJECT.first) + TABLE.head
     const links: number[] = []
-    for (let link = this.#word(head + ENTRY.next); link !== head; link = this.#word(link + ENTRY.next)) {
+    for (
+      let link = this.#word(head + ENTRY.next);
+      link !== head;
+      link = this.#word(link + ENTRY.next)
+    ) {
       if ((this.#word(link + ENTRY.isDeleted) & 0xff) !== 0) throw UNUSUAL
       links.push(link)
     }

@@ -43,7 +43,14 @@ export function messageAt(frame: Uint8Array, at: number): Uint8Array {
 }
 
 export function endOfMessage(frame: Uint8Array, at: number): number {
-  return at + 4 + frame[at]! + frame[at + 1]! * 0x100 + frame[at + 2]! * 0x10000 + frame[at + 3]! * 0x1000000
+  return (
+    at +
+    4 +
+    frame[at]! +
+    frame[at + 1]! * 0x100 +
+    frame[at + 2]! * 0x10000 +
+    frame[at + 3]! * 0x1000000
+  )
 }
 
 /** The message `[undefined]`, which leaves the place of the state empty. */

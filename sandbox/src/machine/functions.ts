@@ -16,7 +16,13 @@ export interface Captured {
 
 // Offsets in this build. The garbage collector links all that it manages in a circular list, whose head is in the runtime.
 const COLLECTED = { head: 80, next: 4, link: 8, type: 4 } as const
-const BYTECODE = { captures: 36, captureCount: 64, file: 68, sourceLength: 72, positions: 80 } as const
+const BYTECODE = {
+  captures: 36,
+  captureCount: 64,
+  file: 68,
+  sourceLength: 72,
+  positions: 80
+} as const
 const CAPTURE = { bytes: 8, name: 4 } as const
 
 /** The kinds of capture that refer to a global, in the lowest three bits of a capture. */
@@ -69,7 +75,11 @@ export class Functions {
     const bytecode = heap.word(object + OBJECT.first)
     const cells = heap.word(object + OBJECT.second)
     const captured: Captured[] = []
-    for (let index = 0; cells !== 0 && index < heap.word(bytecode + BYTECODE.captureCount); index++) {
+    for (
+      let index = 0;
+      cells !== 0 && index < heap.word(bytecode + BYTECODE.captureCount);
+      index++
+    ) {
       const capture = heap.word(bytecode + BYTECODE.captures) + CAPTURE.bytes * index
       const cell = heap.word(cells + 4 * index)
       if (cell !== 0 && !GLOBAL_CAPTURES.includes(heap.word(capture) & 7))

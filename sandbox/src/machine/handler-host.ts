@@ -39,7 +39,13 @@ export class RunningHost implements HandlerHost {
 
   copy(operands: number): number {
     const { journal, request } = this.#running
-    return journal.copy(this.#interpreter, this.#meter, operands, strictnessOf(this.#running), request.limits)
+    return journal.copy(
+      this.#interpreter,
+      this.#meter,
+      operands,
+      strictnessOf(this.#running),
+      request.limits
+    )
   }
 
   exempt(work: 'check' | 'load' | undefined): void {

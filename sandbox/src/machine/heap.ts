@@ -29,7 +29,14 @@ export function floatOf(low: number, high: number): number {
 
 // Offsets in this build's structures. `first`, `second` and `third` depend on the object's class. A dense array has the address of its elements in
 // `second`, and their count in `third`. `first` holds a Date's time, or points to the TABLE of a Map or a Set, a typed array's VIEW, or a BUFFER.
-export const OBJECT = { flags: 4, shape: 20, properties: 24, first: 32, second: 36, third: 40 } as const
+export const OBJECT = {
+  flags: 4,
+  shape: 20,
+  properties: 24,
+  first: 32,
+  second: 36,
+  third: 40
+} as const
 export const SHAPE = { count: 32, prototype: 44, entries: 48 } as const
 export const TEXT = { length: 4, hash: 8, units: 16 } as const
 export const BIGINT = { length: 4, limbs: 8 } as const
@@ -129,7 +136,11 @@ export class Heap {
     const isMap = this.classOf(collection) === CLASS.map
     const head = this.word(collection + OBJECT.first) + TABLE.head
     const items: number[] = []
-    for (let link = this.word(head + ENTRY.next); link !== head; link = this.word(link + ENTRY.next)) {
+    for (
+      let link = this.word(head + ENTRY.next);
+      link !== head;
+      link = this.word(link + ENTRY.next)
+    ) {
       // A deleted entry stays in the list while an iterator points to it.
       if (this.#bytes[link + ENTRY.isDeleted] !== 0) continue
       items.push(link + ENTRY.key)
@@ -171,8 +182,10 @@ export class Heap {
     if (this.isDense(object))
       return slot < this.countParts(object) ? this.word(object + OBJECT.second) + 8 * slot : 0
     const atom = this.atomAt(object, slot)
-    const isNamed = atom >= INTEGER_ATOM || (atom !== DELETED && !this.isArray(object) && this.#isName(atom))
-    return isNamed && (this.flagsAt(object, slot) & ENUMERABLE_VALUE.mask) === ENUMERABLE_VALUE.flags
+    const isNamed =
+      atom >= INTEGER_ATOM || (atom !== DELETED && !this.isArray(object) && this.#isName(atom))
+    return isNamed &&
+      (this.flagsAt(object, slot) & ENUMERABLE_VALUE.mask) === ENUMERABLE_VALUE.flags
       ? this.word(object + OBJECT.properties) + 8 * slot
       : 0
   }
@@ -225,7 +238,8 @@ export class Heap {
   /** The name of a function or a class, for messages. Empty if it has none. */
   nameOfFunction(object: number): string {
     for (let slot = 0; slot < this.countProperties(object); slot++) {
-      if (!this.#isKey(object, slot, 'name') || (this.flagsAt(object, slot) & NOT_A_VALUE) !== 0) continue
+      if (!this.#isKey(object, slot, 'name') || (this.flagsAt(object, slot) & NOT_A_VALUE) !== 0)
+        continue
       const value = this.word(object + OBJECT.properties) + 8 * slot
       if (this.word(value + 4) === TYPE.text) return this.#label(this.word(value))
     }

@@ -34,7 +34,9 @@ const VERIFY_STEPS = 50_000
  * Implements the host functions that take an array of operands. Returns a pointer to a one-element array, or 0 if the operands
  * cannot be read.
  */
-export function hostFunctions(interpreter: Interpreter): (id: number, operands: Pointer) => Pointer {
+export function hostFunctions(
+  interpreter: Interpreter
+): (id: number, operands: Pointer) => Pointer {
   const { host } = interpreter.instance
   let [event, services] = [host.handler, servicesOf(interpreter)]
   return (id, operands) => {
@@ -84,7 +86,11 @@ function servicesOf(interpreter: Interpreter): Services {
  *
  * @param operands three values in a row: the collator's key, and the strings
  */
-function compare({ instance, context, heap }: Interpreter, operands: Pointer, services: Services): Pointer {
+function compare(
+  { instance, context, heap }: Interpreter,
+  operands: Pointer,
+  services: Services
+): Pointer {
   if (instance.host.clock === undefined) return 0
   const [key, a, b] = [heap.textAt(operands), heap.textAt(operands + 8), heap.textAt(operands + 16)]
   if (key === undefined || a === undefined || b === undefined) {
@@ -142,13 +148,19 @@ export function copyOperands(interpreter: Interpreter, operands: Pointer): Uint8
   }
 }
 
-export function readOperands(interpreter: Interpreter, operands: Pointer): readonly Value[] | undefined {
+export function readOperands(
+  interpreter: Interpreter,
+  operands: Pointer
+): readonly Value[] | undefined {
   const bytes = copyOperands(interpreter, operands)
   if (bytes === undefined) return undefined
   spend(interpreter, BYTE_STEPS * bytes.length)
   try {
     const reader = new ValueReader(bytes)
-    return Array.from({ length: reader.length }, () => reader.next('an operand', 2 * bytes.length) ?? null)
+    return Array.from(
+      { length: reader.length },
+      () => reader.next('an operand', 2 * bytes.length) ?? null
+    )
   } catch (error) {
     if (error instanceof ValueError || error instanceof SizeError) return undefined
     throw error
@@ -159,7 +171,12 @@ export function readOperands(interpreter: Interpreter, operands: Pointer): reado
 const COPIES = 4
 
 /** A malformed key or signature fails verification instead of throwing. */
-function verified(publicKey: Operand, data: Operand, signature: Operand, spend: Services['spend']): boolean {
+function verified(
+  publicKey: Operand,
+  data: Operand,
+  signature: Operand,
+  spend: Services['spend']
+): boolean {
   const key = bytesOf(publicKey, KEY_BYTES)
   const found = bytesOf(signature, SIGNATURE_BYTES)
   if (key === undefined || found === undefined) return false

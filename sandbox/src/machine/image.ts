@@ -91,7 +91,10 @@ export class Images {
     this.clearStack()
     this.#marks.fill(0)
     const heapTop = meters.heapTop.value
-    const written = [memory.subarray(0, this.dataEnd), memory.subarray(this.resting, heapTop + MARGIN)]
+    const written = [
+      memory.subarray(0, this.dataEnd),
+      memory.subarray(this.resting, heapTop + MARGIN)
+    ]
     this.#baseBytes = new Uint8Array(heapTop + MARGIN)
     this.#active = Buffer.from(new ArrayBuffer(memory.length))
     this.#covered = Buffer.from(new ArrayBuffer(memory.length))
@@ -291,12 +294,17 @@ export class Images {
 
   #revertAll(): void {
     const { memory } = this.#instance
-    for (let layer: HeapImage | undefined = this.#image; layer !== undefined; layer = layer.parent) {
+    for (
+      let layer: HeapImage | undefined = this.#image;
+      layer !== undefined;
+      layer = layer.parent
+    ) {
       const { places } = layer
       for (let index = 0; index < places.length; index += 2) {
         const [start, end] = [places[index]!, places[index + 1]!]
         this.#active.set(this.#baseBytes.subarray(start, end), start)
-        if (end > this.#baseBytes.length) this.#active.fill(0, Math.max(start, this.#baseBytes.length), end)
+        if (end > this.#baseBytes.length)
+          this.#active.fill(0, Math.max(start, this.#baseBytes.length), end)
         markWritten(memory, start, end - start)
       }
     }
@@ -346,7 +354,8 @@ export class Images {
 /** The first group from `group` on that has a mark, or one beyond `last`. A library's heap has thousands without any. */
 function nextMarked(marks: Int32Array, group: number, last: number): number {
   let at = group
-  while (at + 3 <= last && (marks[at]! | marks[at + 1]! | marks[at + 2]! | marks[at + 3]!) === 0) at += 4
+  while (at + 3 <= last && (marks[at]! | marks[at + 1]! | marks[at + 2]! | marks[at + 3]!) === 0)
+    at += 4
   while (at <= last && marks[at] === 0) at++
   return at
 }

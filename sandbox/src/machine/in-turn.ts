@@ -17,7 +17,10 @@ export function isExceeded(reply: MachineReply): boolean {
 }
 
 /** @returns the replies of as many events as ran, at least one */
-export function runInTurn(run: (request: MachineRequest) => MachineReply, job: MachineRequest): MachineReply {
+export function runInTurn(
+  run: (request: MachineRequest) => MachineReply,
+  job: MachineRequest
+): MachineReply {
   const { following, ...first } = job
   if (following === undefined) return run(job)
   const replies: MachineReply[] = []
@@ -34,7 +37,8 @@ export function runInTurn(run: (request: MachineRequest) => MachineReply, job: M
       })
     // Undefined at index 0, whose event is the job itself.
     const event = following[index - 1]
-    const frame = event && withState(event.frame, changed?.message ?? splitMessages(job.frame).first)
+    const frame =
+      event && withState(event.frame, changed?.message ?? splitMessages(job.frame).first)
     const request = { ...first, ...event, frame: frame ?? job.frame, rows }
     const reply = run(request)
     replies.push(reply)
@@ -62,5 +66,7 @@ export function endsBatch(type: RequestType, decision: Decision): boolean {
 
 /** Drops the state in QuickJS's format from a reply. The caller needs only the CBOR of a state that a later event has replaced. */
 function withoutMessage(reply: MachineReply): MachineReply {
-  return reply.ok ? { ...reply, frame: joinMessages(NO_BYTES, splitMessages(reply.frame!).second) } : reply
+  return reply.ok
+    ? { ...reply, frame: joinMessages(NO_BYTES, splitMessages(reply.frame!).second) }
+    : reply
 }

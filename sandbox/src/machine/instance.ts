@@ -5,7 +5,13 @@
 // variables, files or randomness, and the heap cannot grow.
 import { HEAPS } from '../limits.ts'
 import { name } from '../wasm/bytes.ts'
-import { METERS, type Meter, meterExport, STACK_POINTER_EXPORT, TABLE_EXPORT } from '../wasm/globals.ts'
+import {
+  METERS,
+  type Meter,
+  meterExport,
+  STACK_POINTER_EXPORT,
+  TABLE_EXPORT
+} from '../wasm/globals.ts'
 import { I32, I64 } from '../wasm/instructions.ts'
 import { type ExportName, type ImportName, LAYOUT } from '../wasm/layout.ts'
 import { markWritten } from '../wasm/marks.ts'
@@ -92,7 +98,10 @@ export class InterpreterFault extends Error {}
 /** Thrown through the interpreter when the linear memory is used up. Without it the program would get an error that it can catch. */
 export class HeapFull extends Error {}
 
-export function instantiate(module: WebAssembly.Module, memoryBytes: number = HEAPS.small): Instance {
+export function instantiate(
+  module: WebAssembly.Module,
+  memoryBytes: number = HEAPS.small
+): Instance {
   const pages = memoryBytes / PAGE_BYTES
   const memory = new WebAssembly.Memory({ initial: pages, maximum: pages })
   const bytes = new Uint8Array(memory.buffer)
@@ -133,22 +142,34 @@ export function instantiate(module: WebAssembly.Module, memoryBytes: number = HE
     native,
     meters,
     stackPointer: exports[STACK_POINTER_EXPORT] as WebAssembly.Global<'i32'>,
-    allocator: ['malloc', 'free', 'realloc', 'size'].map((f) => install(table, exports[`allocator.${f}`])),
+    allocator: ['malloc', 'free', 'realloc', 'size'].map((f) =>
+      install(table, exports[`allocator.${f}`])
+    ),
     tracker: install(table, adapted(TRACKER, track)),
     host
   }
 }
 
-export function mapValues<K extends string, V, T>(from: Record<K, V>, map: (value: V) => T): Record<K, T> {
-  return Object.fromEntries(Object.entries<V>(from).map(([key, value]) => [key, map(value)])) as Record<K, T>
+export function mapValues<K extends string, V, T>(
+  from: Record<K, V>,
+  map: (value: V) => T
+): Record<K, T> {
+  return Object.fromEntries(
+    Object.entries<V>(from).map(([key, value]) => [key, map(value)])
+  ) as Record<K, T>
 }
 
 /** The imports of the binary. Those that the sandbox does not provide throw. */
-function importsFor(module: WebAssembly.Module, provided: Provided): Record<string, WebAssembly.ImportValue> {
+function importsFor(
+  module: WebAssembly.Module,
+  provided: Provided
+): Record<string, WebAssembly.ImportValue> {
   const imports: Record<string, WebAssembly.ImportValue> = {}
   for (const { name, kind } of WebAssembly.Module.imports(module)) {
     if (kind !== 'function') continue
-    imports[name] = fault(`the interpreter called its import ${name}, which a sandbox does not have`)
+    imports[name] = fault(
+      `the interpreter called its import ${name}, which a sandbox does not have`
+    )
   }
   for (const [meaning, body] of Object.entries(provided))
     imports[LAYOUT.imports[meaning as ImportName]] = body

@@ -44,11 +44,18 @@ export interface Interpreter {
   /** The addresses of the prototypes that a stored object may have without losing anything (losses.ts). 0 stands for a null prototype. */
   readonly ordinaryPrototypes: readonly number[]
   /** For cleanup-context.ts: the address of the context's reference to `Function.prototype`, that object, and one that inherits from it. */
-  readonly functionPrototype: { readonly at: number; readonly usual: number; readonly ofCleanup: number }
+  readonly functionPrototype: {
+    readonly at: number
+    readonly usual: number
+    readonly ofCleanup: number
+  }
 }
 
 /** The interpreter before the sandbox's own scripts have run. */
-type Bare = Omit<Interpreter, 'bootstrap' | 'buildCollections' | 'ordinaryPrototypes' | 'functionPrototype'>
+type Bare = Omit<
+  Interpreter,
+  'bootstrap' | 'buildCollections' | 'ordinaryPrototypes' | 'functionPrototype'
+>
 
 const MODULE_FLAG = 1
 
@@ -91,12 +98,14 @@ export function setUp(instance: Instance): Interpreter {
   const script = evaluateOwn(interpreter, guestScript('collections'))
   const collections = call(interpreter, script)
   // Both scripts give an array of prototypes. That of collections.js follows the function that builds maps and sets.
-  const addresses = [bootstrap.prototypes, native.getIndex(context, collections, 1)].flatMap((pointer) => {
-    const prototypes = heap.objectAt(pointer)
-    return Array.from({ length: heap.countParts(prototypes) }, (_, index) =>
-      heap.objectAt(heap.part(prototypes, index))
-    )
-  })
+  const addresses = [bootstrap.prototypes, native.getIndex(context, collections, 1)].flatMap(
+    (pointer) => {
+      const prototypes = heap.objectAt(pointer)
+      return Array.from({ length: heap.countParts(prototypes) }, (_, index) =>
+        heap.objectAt(heap.part(prototypes, index))
+      )
+    }
+  )
   const buildCollections = native.getIndex(context, collections, 0)
   const ofCleanup = heap.objectAt(evaluateOwn(interpreter, '({ __proto__: Function.prototype })'))
   const usual = heap.prototypeOf(ofCleanup)
@@ -153,7 +162,9 @@ function runBootstrap(interpreter: Bare): Interpreter['bootstrap'] {
         host.handler?.log(operands)
         return 0
       case HOST.copy:
-        return host.handler === undefined ? 0 : native.newFloat64(callContext, host.handler.copy(operands))
+        return host.handler === undefined
+          ? 0
+          : native.newFloat64(callContext, host.handler.copy(operands))
       case HOST.exempt:
         host.handler?.exempt(EXEMPT_WORK[instance.view.getInt32(operands, true)])
         return 0
@@ -177,12 +188,18 @@ function runBootstrap(interpreter: Bare): Interpreter['bootstrap'] {
   const functions = call(interpreter, script, [given])
   // A function keeps its source. The heap must stay small, because QuickJS collects garbage again only when it has grown by half.
   for (const used of [toObject, given, script]) native.freeValue(context, used)
-  if (native.resolveException(context, functions) !== 0) throw new InterpreterFault('the bootstrap failed')
+  if (native.resolveException(context, functions) !== 0)
+    throw new InterpreterFault('the bootstrap failed')
   return mapValues(BOOTSTRAP, (index) => native.getIndex(context, functions, index))
 }
 
 /** Evaluates source; returns a pointer to the result, which may be an exception. */
-function evaluate({ instance, context }: Bare, source: string, name: string, flags: number): Pointer {
+function evaluate(
+  { instance, context }: Bare,
+  source: string,
+  name: string,
+  flags: number
+): Pointer {
   const bytes = new TextEncoder().encode(source)
   const at = writeBytes(instance, bytes)
   return instance.native.evaluate(context, at, bytes.length, writeText(instance, name), 0, flags)
@@ -211,7 +228,11 @@ export function call(
 
 /** Calls a function of the bootstrap that answers a question with a boolean. */
 export function ask(interpreter: Interpreter, question: keyof typeof BOOTSTRAP): boolean {
-  return !same(interpreter, call(interpreter, interpreter.bootstrap[question]), interpreter.falseValue)
+  return !same(
+    interpreter,
+    call(interpreter, interpreter.bootstrap[question]),
+    interpreter.falseValue
+  )
 }
 
 /** Seeds Math.random: for each event, and for each turn of a workflow. */
@@ -290,14 +311,18 @@ function decodeCollections(interpreter: Interpreter, bytes: Uint8Array): Pointer
   const { instructions } = interpreter.instance.meters
   const left = instructions.value
   const translated = withArrays(bytes)
-  const [message, plan] = [decode(interpreter, translated.bytes), decode(interpreter, translated.plan)]
+  const [message, plan] = [
+    decode(interpreter, translated.bytes),
+    decode(interpreter, translated.plan)
+  ]
   if (message === undefined || plan === undefined)
     throw new InterpreterFault('the interpreter could not read the input')
   // These instructions are the sandbox's own. The steps that they take bound them.
   instructions.value = 0x7fffffff
   try {
     const built = call(interpreter, interpreter.buildCollections, [message, plan])
-    if (hasThrown(interpreter, built)) throw new InterpreterFault('the interpreter could not build a Map')
+    if (hasThrown(interpreter, built))
+      throw new InterpreterFault('the interpreter could not build a Map')
     release(interpreter, built)
     release(interpreter, plan)
     return message

@@ -43,7 +43,10 @@ export class Journal {
   /** The memory that the journal takes. */
   get bytes(): number {
     const { actions = [], calls = [] } = this.#copies ?? {}
-    return [...actions, ...calls, ...(this.lines ?? [])].reduce((sum, { length }) => sum + length, 0)
+    return [...actions, ...calls, ...(this.lines ?? [])].reduce(
+      (sum, { length }) => sum + length,
+      0
+    )
   }
 
   /**
@@ -62,7 +65,8 @@ export class Journal {
     const name = interpreter.heap.textAt(operands + VALUE_BYTES)!
     const left = meters.steps.value
     const bytes = copyOperands(interpreter, operands)
-    if (this.#count++ < FREE_COPIES) meter.refund(Math.min(left - meters.steps.value, FREE_COPY_STEPS))
+    if (this.#count++ < FREE_COPIES)
+      meter.refund(Math.min(left - meters.steps.value, FREE_COPY_STEPS))
     if (host.attempted && (bytes?.length ?? 0) > limits.stateBytes) throw new AttemptEnded()
     this.#copies ??= { actions: [], calls: [] }
     const copies = interpreter.heap.word(operands + 2 * VALUE_BYTES)
@@ -70,7 +74,8 @@ export class Journal {
       : this.#copies.actions
     const used = copies.reduce((sum, { length }) => sum + length, bytes?.length ?? 0)
     const allowed = ACTION_BYTES + 8 * limits.stateBytes
-    if (used > allowed) throw valueFailure(new SizeError('the data that the handler sends', allowed, allowed))
+    if (used > allowed)
+      throw valueFailure(new SizeError('the data that the handler sends', allowed, allowed))
     const found = (bytes && outline(bytes)) ?? refuse(interpreter, meter, operands, bytes, [name])
     refuseOversize(found, [name], limits, interpreter.instance)
     const item = { name, isStored: false, isReply: REPLIES.test(name) }

@@ -76,9 +76,14 @@ export function checkedBytes(
 }
 
 /** Most states and replies are plain, and have no objects inside. That is seen without a walk. */
-function isFlat({ heap, ordinaryPrototypes }: Interpreter, object: number, { self }: Strictness): boolean {
+function isFlat(
+  { heap, ordinaryPrototypes }: Interpreter,
+  object: number,
+  { self }: Strictness
+): boolean {
   if (!heap.isContainer(object)) return false
-  if (object !== heap.objectAt(self) && !ordinaryPrototypes.includes(heap.prototypeOf(object))) return false
+  if (object !== heap.objectAt(self) && !ordinaryPrototypes.includes(heap.prototypeOf(object)))
+    return false
   for (let left = heap.countParts(object); left > 0; left--)
     if (heap.objectAt(heap.part(object, left - 1)) !== 0) return false
   return true
@@ -94,7 +99,8 @@ interface Loss {
   readonly isFatal: boolean
 }
 
-const PRIVATE_ADVICE = 'use a plain object with its data, and build the instance from that where you need it'
+const PRIVATE_ADVICE =
+  'use a plain object with its data, and build the instance from that where you need it'
 
 const URL_KINDS = /^an instance of URL(?:SearchParams)?$/
 /** The sandbox's own classes that have nothing public to store. */
@@ -144,7 +150,9 @@ class Walk {
       this.#shared.add(object)
     }
     const isOrdinary = object === this.#self || this.#ordinary.includes(heap.prototypeOf(object))
-    const own = isOrdinary ? undefined : this.#ownLoss(object, item, isCollection || kind === CLASS.date)
+    const own = isOrdinary
+      ? undefined
+      : this.#ownLoss(object, item, isCollection || kind === CLASS.date)
     if (own !== undefined) return own
     if (isCollection) return this.#lossInItems(object, item, depth)
     const count = kind === CLASS.date ? 0 : heap.countParts(object)
@@ -162,7 +170,10 @@ class Walk {
       const part = heap.objectAt(at)
       const loss = part === 0 ? undefined : this.lossOf(part, item, depth + 1)
       if (loss !== undefined)
-        return { ...loss, path: stepToItem(heap.classOf(collection) === CLASS.map, index) + loss.path }
+        return {
+          ...loss,
+          path: stepToItem(heap.classOf(collection) === CLASS.map, index) + loss.path
+        }
     }
     return undefined
   }
@@ -190,7 +201,11 @@ class Walk {
     if (!(isFatal || this.#mayWarn)) return undefined
     const lost = this.#lostOf(object, own, hasData, isStored)
     if (lost === undefined) return undefined
-    return { path: '', why: `is ${kind}, which ${isFatal ? 'would lose' : 'loses'} ${lost}`, isFatal }
+    return {
+      path: '',
+      why: `is ${kind}, which ${isFatal ? 'would lose' : 'loses'} ${lost}`,
+      isFatal
+    }
   }
 
   /** Adds a URL or URLSearchParams to `urls`. Returns false for an author's class of the same name. */
@@ -219,7 +234,9 @@ class Walk {
       const pairs = readOperands(this.#interpreter, first.value)
       return pairs && this.#paid(new URLSearchParams(pairs.filter(isPair)).toString())
     }
-    const href = heap.textAt(this.#propertiesOf(held).find(({ name }) => name === 'href')?.value ?? 0)
+    const href = heap.textAt(
+      this.#propertiesOf(held).find(({ name }) => name === 'href')?.value ?? 0
+    )
     if (href === undefined || isNested) return undefined
     // Changes of `searchParams` reach `href` only when that is read.
     const query = params && this.#textOf(heap.objectAt(params.value), true)
@@ -234,15 +251,23 @@ class Walk {
   }
 
   /** What the instance would lose, in words for the message. Undefined if nothing. */
-  #lostOf(object: number, own: readonly Property[], hasData: boolean, isStored: boolean): string | undefined {
+  #lostOf(
+    object: number,
+    own: readonly Property[],
+    hasData: boolean,
+    isStored: boolean
+  ): string | undefined {
     const { isStrict } = this.#strictness
     if (own.some(({ isPrivate }) => isPrivate) && (!hasData || (isStrict && isStored)))
       return 'its private fields'
     if (!isStrict) return undefined
     const members = this.#membersOf(this.#heap.prototypeOf(object))
-    if (isStored) return members.length === 0 ? undefined : 'its methods and all else that it inherits'
+    if (isStored)
+      return members.length === 0 ? undefined : 'its methods and all else that it inherits'
     if (members.some(({ name }) => name === 'toJSON')) return 'its toJSON()'
-    return !hasData && members.length > 0 ? 'all that it has, because it has no public fields' : undefined
+    return !hasData && members.length > 0
+      ? 'all that it has, because it has no public fields'
+      : undefined
   }
 
   /** Some of the properties that instances inherit, apart from constructors. */
@@ -252,9 +277,15 @@ class Walk {
     let members = this.#members.get(prototype)
     if (members !== undefined) return members
     members = []
-    for (let at = prototype, depth = 0; !this.#ordinary.includes(at) && depth < VALUE_DEPTH; depth++) {
+    for (
+      let at = prototype, depth = 0;
+      !this.#ordinary.includes(at) && depth < VALUE_DEPTH;
+      depth++
+    ) {
       // One of each sort is enough to decide.
-      const own = this.#propertiesOf(at).filter(({ name, isPrivate }) => name !== 'constructor' && !isPrivate)
+      const own = this.#propertiesOf(at).filter(
+        ({ name, isPrivate }) => name !== 'constructor' && !isPrivate
+      )
       members = [...members, ...own.filter(({ name }, index) => index === 0 || name === 'toJSON')]
       at = heap.prototypeOf(at)
     }
@@ -265,7 +296,10 @@ class Walk {
   // Charges steps for reading properties. The rest of the walk reads only what the serialiser was paid for, which does not include prototypes.
   #propertiesOf(object: number): Property[] {
     const properties = this.#heap.propertiesOf(object)
-    const steps = properties.reduce((sum, { name = '' }) => sum + PROPERTY_STEPS + (name.length >>> 4), 0)
+    const steps = properties.reduce(
+      (sum, { name = '' }) => sum + PROPERTY_STEPS + (name.length >>> 4),
+      0
+    )
     spend(this.#interpreter, steps)
     return properties
   }
@@ -278,7 +312,9 @@ class Walk {
     const heap = this.#heap
     const propertyOf = (holder: number, key: string): Pointer =>
       holder === 0 ? 0 : (this.#propertiesOf(holder).find(({ name }) => name === key)?.value ?? 0)
-    const name = heap.textAt(propertyOf(heap.objectAt(propertyOf(prototype, 'constructor')), 'name'))
+    const name = heap.textAt(
+      propertyOf(heap.objectAt(propertyOf(prototype, 'constructor')), 'name')
+    )
     const kind = name
       ? `an instance of ${name.slice(0, 64).toWellFormed()}`
       : 'an object with a prototype of its own'

@@ -23,14 +23,29 @@ import { SizeError, type Value, ValueError } from '../values/value.ts'
 import { type Bounds, STRANGERS_BOUNDS } from './bounds.ts'
 import { type Chain, Chains, type Running } from './chains.ts'
 import { disarm } from './exhaustion.ts'
-import { chainLost, changeLost, invalidValue, pending, unreadable, valueFailure } from './failures.ts'
+import {
+  chainLost,
+  changeLost,
+  invalidValue,
+  pending,
+  unreadable,
+  valueFailure
+} from './failures.ts'
 import { endOfMessage, joinMessages, messageAt, NO_BYTES, splitMessages } from './frame.ts'
 import { RunningHost } from './handler-host.ts'
 import { CREATING_EVENTS, EVENTS, handlerName, interpretResult, PURE_EVENTS } from './handlers.ts'
 import { hostFunctions } from './host-functions.ts'
 import { Images } from './image.ts'
 import { AttemptEnded, type Instance, instantiate } from './instance.ts'
-import { call, deserialise, type Interpreter, type Pointer, release, setUp, thrownBy } from './interpreter.ts'
+import {
+  call,
+  deserialise,
+  type Interpreter,
+  type Pointer,
+  release,
+  setUp,
+  thrownBy
+} from './interpreter.ts'
 import { Journal } from './journal.ts'
 import { InvocationMeter } from './meter.ts'
 import {
@@ -100,7 +115,11 @@ export class Machine {
 
   /** Bytes that the machine retains between invocations. */
   get kept(): { readonly programs: number; readonly states: number; readonly chains: number } {
-    return { programs: this.#programs.bytes, states: this.#states.bytes, chains: this.#chains.bytes }
+    return {
+      programs: this.#programs.bytes,
+      states: this.#states.bytes,
+      chains: this.#chains.bytes
+    }
   }
 
   /** Bytes of the linear memory that invocations have used so far. */
@@ -126,7 +145,9 @@ export class Machine {
     let reply: MachineReply
     try {
       const program = chain?.running.program ?? this.#programs.get(event)
-      const part = chain ? this.#resume(chain, request.frame, meter) : this.#event(program, event, meter)
+      const part = chain
+        ? this.#resume(chain, request.frame, meter)
+        : this.#event(program, event, meter)
       reply = this.#ended(program, part, meter, started)
     } catch (stopped) {
       reply = this.#stopped(stopped, handlerName(event.type), meter, started)
@@ -141,7 +162,11 @@ export class Machine {
    */
   attempt(request: EventRequest, bounds = STRANGERS_BOUNDS, mayWait = false): Attempted {
     const limits = bounds.lower(request.limits)
-    return this.#attempt(limits === request.limits ? request : { ...request, limits }, bounds, mayWait)
+    return this.#attempt(
+      limits === request.limits ? request : { ...request, limits },
+      bounds,
+      mayWait
+    )
   }
 
   /** Resumes an attempt that was suspended. The bounds cover the whole handler, from its start. If there is no reply, the chain is gone. */
@@ -156,7 +181,12 @@ export class Machine {
     const started = steadyMs()
     const { host } = this.#instance
     const { loads } = this.#programs
-    const meter = new InvocationMeter(this.#interpreter, short.limits, chain?.used, bounds.overheads)
+    const meter = new InvocationMeter(
+      this.#interpreter,
+      short.limits,
+      chain?.used,
+      bounds.overheads
+    )
     host.attempted = true
     this.#mayWait = mayWait
     this.#journal = undefined
@@ -164,7 +194,9 @@ export class Machine {
     let reply: MachineReply | undefined
     try {
       program = chain?.running.program ?? this.#programs.get(short)
-      const part = chain ? this.#resume(chain, short.frame, meter) : this.#event(program, short, meter)
+      const part = chain
+        ? this.#resume(chain, short.frame, meter)
+        : this.#event(program, short, meter)
       reply = this.#ended(program, part, meter, started)
     } catch (stopped) {
       if (!(stopped instanceof InvocationFailure || isCausedByProgram(stopped))) throw stopped
@@ -185,15 +217,25 @@ export class Machine {
     return part
   }
 
-  #stopped(stopped: unknown, handler: string, meter: InvocationMeter, started: number): MachineReply {
+  #stopped(
+    stopped: unknown,
+    handler: string,
+    meter: InvocationMeter,
+    started: number
+  ): MachineReply {
     const { inHandler } = meter
     // Describing the failure may run getters of the object.
     this.#instance.host.handler = undefined
-    if (stopped instanceof InvocationFailure && stopped.used !== undefined) meter.loaded(stopped.used)
+    if (stopped instanceof InvocationFailure && stopped.used !== undefined)
+      meter.loaded(stopped.used)
     const error = meter.explain(stopped, handler)
     const placed = inHandler ? withPosition(this.#interpreter, meter, error) : error
     const logs = this.#journal?.lines ?? []
-    return { ok: false, error: logs.length === 0 ? placed : { ...placed, logs }, usage: meter.usage(started) }
+    return {
+      ok: false,
+      error: logs.length === 0 ? placed : { ...placed, logs },
+      usage: meter.usage(started)
+    }
   }
 
   #event(program: Program, request: EventRequest, meter: InvocationMeter): Part {
@@ -250,7 +292,9 @@ export class Machine {
     const answered = call(interpreter, interpreter.bootstrap.answer, [answers])
     const thrown = thrownBy(interpreter, answered)
     if (thrown !== 0)
-      throw new InvocationFailure(thrownError(interpreter, meter, handlerName(running.request.type), thrown))
+      throw new InvocationFailure(
+        thrownError(interpreter, meter, handlerName(running.request.type), thrown)
+      )
     release(interpreter, answered)
     release(interpreter, answers)
     const outstanding = running.outstanding.difference(new Set(ids))
@@ -269,12 +313,15 @@ export class Machine {
       throw new InvocationFailure(thrownError(interpreter, meter, handlerName(type), settled.value))
     }
     const { asked } = this.#instance.host
-    if (running.outstanding.size > 0 || asked > running.asked) return this.#suspend(running, asked, meter)
+    if (running.outstanding.size > 0 || asked > running.asked)
+      return this.#suspend(running, asked, meter)
     // Only now is it certain that nothing will handle a rejected promise.
     const { rejections, warnings, rows } = running.journal
     const unhandled = rejections?.fatalReason(interpreter, running.program.isStrict, warnings)
     if (unhandled !== undefined)
-      throw new InvocationFailure(thrownError(interpreter, meter, handlerName(type), unhandled, UNAWAITED))
+      throw new InvocationFailure(
+        thrownError(interpreter, meter, handlerName(type), unhandled, UNAWAITED)
+      )
     if (settled.state === 'pending') throw new InvocationFailure(pending(handlerName(type)))
     meter.endHandler()
     const verdict = interpretResult(interpreter, type, running, settled.value)
@@ -300,7 +347,10 @@ export class Machine {
   }
 
   /** Returns whether the author's variables are unchanged. @throws InvocationFailure if a change to them would be discarded */
-  #checkVariables({ program: { variables }, self, suspects: earlier }: Running, state: Pointer): boolean {
+  #checkVariables(
+    { program: { variables }, self, suspects: earlier }: Running,
+    state: Pointer
+  ): boolean {
     if (variables === undefined) return true
     const suspects = variables.suspects(earlier)
     if (suspects.size === 0) return true
@@ -309,7 +359,10 @@ export class Machine {
     const changes = variables.changes(suspects)
     if (changes.length === 0) return true
     const { heap, bootstrap, undefinedValue } = this.#interpreter
-    const local = heap.part(heap.objectAt(call(this.#interpreter, bootstrap.collect, [undefinedValue])), 0)
+    const local = heap.part(
+      heap.objectAt(call(this.#interpreter, bootstrap.collect, [undefinedValue])),
+      0
+    )
     const discarded = firstDiscarded(heap, changes, [self, state, local])
     if (discarded !== undefined) throw new InvocationFailure(changeLost(discarded.name))
     return false
@@ -326,7 +379,11 @@ export class Machine {
   // A state whose property names collide in the hash table takes quadratic time to decode. It is refused before it exceeds the decoding
   // budget, or the object could never be loaded again. Decoding costs about as much as building did, so it is only tested if building was
   // expensive.
-  #checkReadable({ program, request, object, event }: Running, part: Part, meter: InvocationMeter): void {
+  #checkReadable(
+    { program, request, object, event }: Running,
+    part: Part,
+    meter: InvocationMeter
+  ): void {
     const built = meter.loading + meter.handlerSteps
     if (built <= INPUT.steps / 4) return
     const { first, second } = splitMessages(part.frame!)
@@ -351,7 +408,9 @@ export class Machine {
       try {
         deserialise(this.#interpreter, after)
       } catch (stopped) {
-        throw meters.steps.value < 0 ? new InvocationFailure(unreadable(handlerName(request.type))) : stopped
+        throw meters.steps.value < 0
+          ? new InvocationFailure(unreadable(handlerName(request.type)))
+          : stopped
       }
     }
   }
@@ -417,17 +476,28 @@ function isEvent(request: MachineRequest): request is EventRequest {
 const NONE: ReadonlySet<number> = new Set()
 
 /** The object's message, with its state merged over the initial data in the code. @throws InvocationFailure if that data cannot be stored */
-function overlay(program: Program, message: Uint8Array, { type, limits }: MachineRequest): Uint8Array {
+function overlay(
+  program: Program,
+  message: Uint8Array,
+  { type, limits }: MachineRequest
+): Uint8Array {
   // The put or the deploy fails. An upgrade does not, because its code has been accepted already.
   if (program.lossInData !== undefined && type !== 'upgrade')
     throw new InvocationFailure(invalidValue(program.lossInData))
   const reader = new ValueReader(message)
-  const state = { ...program.data, ...(reader.next('the state') as Record<string, Value> | undefined) }
+  const state = {
+    ...program.data,
+    ...(reader.next('the state') as Record<string, Value> | undefined)
+  }
   // A stored state may be above the limit. The caller's side checks the exact size.
   const maxBytes = reader.spent + limits.stateBytes
   const part = (name: string, value = reader.next(name)) => ({ name, value, maxBytes })
   try {
-    return encodeParts([part('the state', state), part("the node's id"), part("the node's address")])
+    return encodeParts([
+      part('the state', state),
+      part("the node's id"),
+      part("the node's address")
+    ])
   } catch (error) {
     throw valueFailure(error)
   }

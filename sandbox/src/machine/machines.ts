@@ -57,7 +57,13 @@ export class Machines {
 
   #createLarge(): Machine {
     const { imageBytes, stateImageBytes, builtBytes } = SANDBOX_LIMITS
-    return new Machine(this.#module, LARGE_IMAGES * imageBytes, stateImageBytes, builtBytes, HEAPS.large)
+    return new Machine(
+      this.#module,
+      LARGE_IMAGES * imageBytes,
+      stateImageBytes,
+      builtBytes,
+      HEAPS.large
+    )
   }
 }
 

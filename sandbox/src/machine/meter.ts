@@ -74,7 +74,12 @@ const OVERHEADS: Overheads = {
     memoryBytes: MAX_INT32,
     stackBytes: 131_072
   },
-  outcome: { instructions: STATE_INSTRUCTIONS, steps: 450_000, stepsPerHeapByte: 4, stackBytes: 131_072 },
+  outcome: {
+    instructions: STATE_INSTRUCTIONS,
+    steps: 450_000,
+    stepsPerHeapByte: 4,
+    stackBytes: 131_072
+  },
   description: { instructions: 200_000, steps: 400_000, memoryBytes: 100_000, stackBytes: 131_072 },
   extraSteps: MAX_INT32
 }
@@ -208,7 +213,12 @@ export class InvocationMeter implements JournalMeter {
     this.#input += held - this.#start
     const { instructions, steps, memoryBytes, stackBytes } = this.#budget()
     const before = this.#before
-    this.#arm(instructions - before.instructions, steps - before.steps, this.#floor + memoryBytes, stackBytes)
+    this.#arm(
+      instructions - before.instructions,
+      steps - before.steps,
+      this.#floor + memoryBytes,
+      stackBytes
+    )
     meters.memoryPeak.value = held
     // Garbage is collected when half of the default memory is spent. That must not depend on the limits, which are lower in an attempt.
     const half = (DEFAULT_LIMITS.memoryBytes + this.#extra) >>> 1
@@ -286,7 +296,10 @@ export class InvocationMeter implements JournalMeter {
     this.#exempted += Math.max(taken - more, instructions)
     const loads = this.#loads
     if (saved.isLoad)
-      this.#loads = { instructions: loads.instructions + instructions, steps: loads.steps + taken - more }
+      this.#loads = {
+        instructions: loads.instructions + instructions,
+        steps: loads.steps + taken - more
+      }
     this.#saved = undefined
     // Restores the handler's meters as if it had paid for the work's steps. The refund then moves those to `#loading`.
     meters.instructions.value = saved.instructions
@@ -310,7 +323,9 @@ export class InvocationMeter implements JournalMeter {
     if (!isDeployed || this.#isTrial || earlier >= MARKED.entrySteps * limit) return undefined
     const { steps } = this.#spentSoFar()
     if (steps < Math.min(limit, MARKED.pauseAfterSteps) || !this.#isKeepable) return undefined
-    return meters.memory.value - this.#base <= MARKED.memory * memoryBytes ? earlier + steps : undefined
+    return meters.memory.value - this.#base <= MARKED.memory * memoryBytes
+      ? earlier + steps
+      : undefined
   }
 
   /** Whether the heap can be kept for the next event (../cache/keeper.ts). */
@@ -320,7 +335,8 @@ export class InvocationMeter implements JournalMeter {
 
   /** Raises the budgets for the next entry of the journal. Repeated calls cannot raise them without bound, because they stop when the slice is over. */
   beginEntry(isReplay: boolean): boolean {
-    if (this.#limits.isDeployed !== true || this.#saved !== undefined || this.sliceSteps <= 0) return false
+    if (this.#limits.isDeployed !== true || this.#saved !== undefined || this.sliceSteps <= 0)
+      return false
     const { meters } = this.#instance
     const before = this.#budget()
     const room = isReplay ? roomForReplay(this.#limits) : this.#spentSoFar()
@@ -403,7 +419,8 @@ export class InvocationMeter implements JournalMeter {
     const { instructions, steps } = this.#budget()
     this.#used = {
       // `#saved` is still set if the handler was stopped in the middle of exempt work.
-      instructions: instructions - Math.max(0, this.#saved?.instructions ?? meters.instructions.value),
+      instructions:
+        instructions - Math.max(0, this.#saved?.instructions ?? meters.instructions.value),
       steps: this.#saved
         ? this.#saved.allowed.steps - meters.steps.value
         : steps - Math.max(0, meters.steps.value),
@@ -437,7 +454,8 @@ export class InvocationMeter implements JournalMeter {
       const message = `${handler} used all ${formatNumber(allowed)} ${error.limit} for ${work}`
       return { ...error, message, handler, used: allowed, allowed }
     }
-    if (this.#phase === 'input' && error.code === 'STEPS_EXCEEDED') return this.#inputTooSlow(handler)
+    if (this.#phase === 'input' && error.code === 'STEPS_EXCEEDED')
+      return this.#inputTooSlow(handler)
     if (this.#phase === 'outcome' && error.code !== 'SANDBOX_FAULT' && error.limit !== undefined) {
       if (error.code === 'STACK_EXCEEDED') return tooDeep(handler)
       return error.code === 'STATE_TOO_LARGE' ? { ...error, handler } : this.#tooLarge(handler)
@@ -465,7 +483,13 @@ export class InvocationMeter implements JournalMeter {
 
   #inputTooSlow(handler: string): InvocationError {
     const message = `reading the input of ${handler} took more than ${formatNumber(this.#inputSteps)} native steps, more than any ordinary value of its size; its names collide`
-    return { code: 'STEPS_EXCEEDED', message, handler, used: this.#inputSteps, allowed: this.#inputSteps }
+    return {
+      code: 'STEPS_EXCEEDED',
+      message,
+      handler,
+      used: this.#inputSteps,
+      allowed: this.#inputSteps
+    }
   }
 
   // A large module adds an allowance only if the caller has raised `loadMemoryBytes` for libraries. So the default limits still bound an event's time.
@@ -490,7 +514,10 @@ export class InvocationMeter implements JournalMeter {
 
 /** The serialiser hit its recursion limit, which is far beyond the nesting that a value may have. */
 function tooDeep(handler: string): InvocationError {
-  return { ...invalidValue(`what ${handler} left is nested more than ${VALUE_DEPTH} levels deep`), handler }
+  return {
+    ...invalidValue(`what ${handler} left is nested more than ${VALUE_DEPTH} levels deep`),
+    handler
+  }
 }
 
 function roomForReplay({ instructions, steps, memoryBytes }: Limits): Room {

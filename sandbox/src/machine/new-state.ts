@@ -16,7 +16,11 @@ import { InvocationFailure } from './outcome.ts'
 export function checkNewState(heap: Heap, handler: string, running: Running, state: Pointer): void {
   const problem = running.program.isRun ? undefined : problemOf(heap, running, state)
   if (problem !== undefined)
-    throw new InvocationFailure({ code: 'VALUE_INVALID', message: `${handler} ${problem}`, handler })
+    throw new InvocationFailure({
+      code: 'VALUE_INVALID',
+      message: `${handler} ${problem}`,
+      handler
+    })
 }
 
 function problemOf(heap: Heap, running: Running, state: Pointer): string | undefined {
@@ -39,13 +43,17 @@ function problemOf(heap: Heap, running: Running, state: Pointer): string | undef
   )
   if (cleared === undefined) return undefined
   const cause =
-    request.type === 'put' ? 'a caller who has not signed has no user' : 'it runs again at each later deploy'
+    request.type === 'put'
+      ? 'a caller who has not signed has no user'
+      : 'it runs again at each later deploy'
   return `left undefined in ${label(cleared)}, which has an initial value; check the value before you assign it (${cause}), or assign null`
 }
 
 /** The properties that a returned object has to have. */
 function mustStay(heap: Heap, { program, request, self, object, event }: Running): string[] {
-  const held = [...fieldsOf(heap, heap.objectAt(self))].flatMap(([name, isSet]) => (isSet ? [name] : []))
+  const held = [...fieldsOf(heap, heap.objectAt(self))].flatMap(([name, isSet]) =>
+    isSet ? [name] : []
+  )
   if (request.type === 'update') return held
   if (program.isClass) return []
   const isDeclared = (name: string) => Object.hasOwn(program.data, name)
@@ -57,7 +65,9 @@ function mustStay(heap: Heap, { program, request, self, object, event }: Running
   const reader = new ValueReader(event)
   reader.next('local')
   const previous = reader.next('the previous state')
-  return held.filter((name) => isDeclared(name) && isPlainObject(previous) && Object.hasOwn(previous, name))
+  return held.filter(
+    (name) => isDeclared(name) && isPlainObject(previous) && Object.hasOwn(previous, name)
+  )
 }
 
 /** For each property that would be stored, whether it is defined. */

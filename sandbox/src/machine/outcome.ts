@@ -32,16 +32,19 @@ export const SANDBOX_ERRORS = {
     advice: 'Work on less data in one event.'
   },
   MEMORY_EXCEEDED: {
-    means: 'a handler needed more memory than its limit allows; details: limit, used, allowed (bytes)',
+    means:
+      'a handler needed more memory than its limit allows; details: limit, used, allowed (bytes)',
     advice:
       'Keep less data in memory at once; the state and the arguments do not count. Deployed code already has the highest [limit](limits.md#calls-and-handlers), unless `static limits` or a flag lowers it. For other code, an operator can raise `--max-memory`.'
   },
   STACK_EXCEEDED: {
-    means: 'functions of the object called each other too deeply; details: limit, used, allowed (bytes)',
+    means:
+      'functions of the object called each other too deeply; details: limit, used, allowed (bytes)',
     advice: 'Use a loop instead of the recursion.'
   },
   STATE_TOO_LARGE: {
-    means: 'the state, `local` or the reply is larger than the limit; details: limit, used, allowed (bytes)',
+    means:
+      'the state, `local` or the reply is larger than the limit; details: limit, used, allowed (bytes)',
     advice:
       'Spread what grows over several objects. An ordered object can also move it into [rows](../build/rows.md), a part in each event. Deployed code already has the highest [limit](limits.md#calls-and-handlers), unless `static limits` or a flag lowers it. For other code, an operator can raise `--max-state`. A full object can still be read, shrunk, merged and given new code, and a get may return twice the size of the state. If that code adds a field, its `onUpgrade` has to make room.'
   },
@@ -68,7 +71,8 @@ export const SANDBOX_ERRORS = {
   },
   PROMISE_PENDING: {
     means: 'a handler waits for a promise that nothing will settle',
-    advice: 'Await only promises of `comet`. In a cancelled run, let `comet.signal` reject the promise.'
+    advice:
+      'Await only promises of `comet`. In a cancelled run, let `comet.signal` reject the promise.'
   },
   CHAIN_LOST: {
     means: 'the worker thread of a handler that waited for an answer was lost',

@@ -13,7 +13,14 @@ import { mayHaveMarks } from '../values/outline.ts'
 import { sameValue } from '../values/value.ts'
 import { footprint } from './footprint.ts'
 import type { Images } from './image.ts'
-import { call, deserialise, type Interpreter, type Pointer, randomState, seedRandom } from './interpreter.ts'
+import {
+  call,
+  deserialise,
+  type Interpreter,
+  type Pointer,
+  randomState,
+  seedRandom
+} from './interpreter.ts'
 import type { InvocationMeter } from './meter.ts'
 import type { MachineRequest } from './outcome.ts'
 import type { Program } from './program.ts'
@@ -103,6 +110,13 @@ export class Preparation {
  * coordinates, so it knows whether the handler read them. Each random number advances the generator's state, which no program can rewind
  * and which repeats only after 2⁶⁴ − 1 numbers.
  */
-export function isRepeatable({ instance: { host, view }, randomAt }: Interpreter, seed: bigint): boolean {
-  return !host.clockRead && !host.coordinatesRead && view.getBigUint64(randomAt, true) === randomState(seed)
+export function isRepeatable(
+  { instance: { host, view }, randomAt }: Interpreter,
+  seed: bigint
+): boolean {
+  return (
+    !host.clockRead &&
+    !host.coordinatesRead &&
+    view.getBigUint64(randomAt, true) === randomState(seed)
+  )
 }

@@ -27,13 +27,18 @@ export function refuse(
   try {
     problem = examine(interpreter, items, names)
   } catch (stopped) {
-    if (!(stopped instanceof WebAssembly.RuntimeError) || interpreter.instance.host.attempted) throw stopped
+    if (!(stopped instanceof WebAssembly.RuntimeError) || interpreter.instance.host.attempted)
+      throw stopped
   }
   throw new InvocationFailure(invalidValue(problem || problemIn(bytes, names)))
 }
 
 /** Describes the problems of the items, within the current budget. Returns '' if it finds none. */
-export function examine(interpreter: Interpreter, items: Pointer, names: readonly string[]): string {
+export function examine(
+  interpreter: Interpreter,
+  items: Pointer,
+  names: readonly string[]
+): string {
   const operands = [items, deserialise(interpreter, encodeItems('a name', names))]
   const found = call(interpreter, interpreter.bootstrap.examine, operands)
   return readTexts(interpreter, found)[0] ?? ''
@@ -41,7 +46,8 @@ export function examine(interpreter: Interpreter, items: Pointer, names: readonl
 
 /** Finds what else is invalid, such as NaN or a hole, by decoding the message. */
 function problemIn(bytes: Uint8Array | undefined, names: readonly string[]): string {
-  if (bytes === undefined) return 'the outcome holds a Proxy or another object that cannot be copied'
+  if (bytes === undefined)
+    return 'the outcome holds a Proxy or another object that cannot be copied'
   try {
     const reader = new ValueReader(bytes)
     for (const name of names) reader.next(name, bytes.length)

@@ -65,12 +65,18 @@ export interface Program {
  * meaning. Loading is deterministic, so all nodes decide alike.
  * @throws InvocationFailure CODE_INVALID, or an exceeded limit of loading
  */
-export function loadProgram(interpreter: Interpreter, images: Images, code: string, limits: Limits): Program {
+export function loadProgram(
+  interpreter: Interpreter,
+  images: Images,
+  code: string,
+  limits: Limits
+): Program {
   const globals = globalsFor(code)
   try {
     return loadWith(globals, interpreter, images, code, limits)
   } catch (failure) {
-    if (!(failure instanceof InvocationFailure && failure.message.startsWith(LACKS_CRDT))) throw failure
+    if (!(failure instanceof InvocationFailure && failure.message.startsWith(LACKS_CRDT)))
+      throw failure
     const first = { ...(failure.used as Used), stack: stackUsed(interpreter, images) }
     const program = loadWith(withGlobalCrdt(globals), interpreter, images, code, limits)
     // A cached program must fit only those limits under which both loads would end as they did.
@@ -170,7 +176,8 @@ function provideGlobals(interpreter: Interpreter, { installers, rules }: Globals
     const script = evaluateOwn(interpreter, installer)
     const operands = [script, instance.native.newFloat64(context, rules)]
     const result = call(interpreter, bootstrap.provide, operands)
-    if (thrownBy(interpreter, result) !== 0) throw new InterpreterFault('a web global could not be installed')
+    if (thrownBy(interpreter, result) !== 0)
+      throw new InterpreterFault('a web global could not be installed')
     release(interpreter, script)
   }
 }
@@ -223,7 +230,8 @@ function placeOfTrap(interpreter: Interpreter, budget: Budget): Partial<Invocati
 /** Returns the array `[[data, names of handlers], the default export, handlers…]` (`adopt`, in bootstrap.ts). Its first item is called the head. */
 function evaluateAndAdopt(interpreter: Interpreter, code: string, { hasCrdt }: Globals): Pointer {
   const namespace = settle(interpreter, evaluateModule(interpreter, code))
-  if (namespace.state === 'pending') throw invalid('the module waits for a promise that never settles')
+  if (namespace.state === 'pending')
+    throw invalid('the module waits for a promise that never settles')
   if (namespace.state === 'thrown') throw moduleError(interpreter, namespace.value)
   const run = (step: Pointer): Pointer => {
     const result = call(interpreter, step, [namespace.value])
@@ -246,7 +254,11 @@ function moduleError(interpreter: Interpreter, thrown: Pointer): InvocationFailu
 }
 
 function invalid(message: string, place?: Partial<InvocationError>): InvocationFailure {
-  return new InvocationFailure({ code: 'CODE_INVALID', message: `the code is invalid: ${message}`, ...place })
+  return new InvocationFailure({
+    code: 'CODE_INVALID',
+    message: `the code is invalid: ${message}`,
+    ...place
+  })
 }
 
 // Serialises the head, `[data, names of handlers]`. It runs under the load budget, because the interpreter iterates even a very long sparse array.
@@ -257,11 +269,17 @@ function serialiseHead(interpreter: Interpreter, adopted: Pointer): Uint8Array {
   if (bytes !== undefined) return bytes
   // The data is the head's first item, so `examine` can treat it as a state.
   const problem = examine(interpreter, head, ['the state'])
-  throw invalid(problem === '' ? 'its data holds what is not a value' : invalidValue(problem).message)
+  throw invalid(
+    problem === '' ? 'its data holds what is not a value' : invalidValue(problem).message
+  )
 }
 
 /** The head with its URLs as text, or why its data cannot be stored (losses.ts). */
-function checkedHead(interpreter: Interpreter, adopted: Pointer, bytes: Uint8Array): Uint8Array | string {
+function checkedHead(
+  interpreter: Interpreter,
+  adopted: Pointer,
+  bytes: Uint8Array
+): Uint8Array | string {
   const { heap, undefinedValue } = interpreter
   const strictness = { isStrict: false, isRun: false, self: undefinedValue, warnings: [] }
   return checkedBytes(interpreter, heap.part(heap.objectAt(adopted), 0), bytes, STATE, strictness)
@@ -277,7 +295,9 @@ function describeProgram(
   const { instance, context, bootstrap, heap } = interpreter
   const { native } = instance
   const { data, handlers } = readHead(head)
-  const methods = new Map(handlers.map((name, index) => [name, native.getIndex(context, adopted, 2 + index)]))
+  const methods = new Map(
+    handlers.map((name, index) => [name, native.getIndex(context, adopted, 2 + index)])
+  )
   const exported = native.getIndex(context, adopted, 1)
   // In `const cart = { … }`, handlers must find the state in `cart`, too. Modules that export a literal skip this copying, and so does a Proxy,
   // whose traps would run the object's code.
@@ -286,7 +306,9 @@ function describeProgram(
     !EXPORTS_A_LITERAL.test(code) &&
     heap.classOf(object) === CLASS.object &&
     heap.objectAt(call(interpreter, bootstrap.bind, [exported])) !== 0
-  const variables = isWorkflow(code) ? undefined : new Variables(interpreter, code, isBound ? object : 0)
+  const variables = isWorkflow(code)
+    ? undefined
+    : new Variables(interpreter, code, isBound ? object : 0)
   const [isStrict, isClass] = [ask(interpreter, 'isStrict'), ask(interpreter, 'isClass')]
   const image = images.capture(images.base)
   const bytes = image.bytes + (variables?.bytes ?? 0)
@@ -297,7 +319,8 @@ function describeProgram(
 function readHead(bytes: Uint8Array): { data: PlainObject; handlers: string[] } {
   try {
     const reader = new ValueReader(bytes)
-    if (reader.length === 1) throw invalid(String(reader.next('the problem', DEFAULT_LIMITS.sourceBytes)))
+    if (reader.length === 1)
+      throw invalid(String(reader.next('the problem', DEFAULT_LIMITS.sourceBytes)))
     // Repeated names and shared parts count each time. The expanded data may be as large as a state, or four times the size of its message.
     const expanded = Math.max(4 * bytes.length, DEFAULT_LIMITS.stateBytes)
     const maxBytes = Math.min(expanded, MAXIMAL_LIMITS.stateBytes)

@@ -26,7 +26,12 @@ export class Programs {
    * @param max the cache's size in bytes; the program in use stays even if it alone exceeds that
    * @param evicted called with each evicted program
    */
-  constructor(interpreter: Interpreter, images: Images, max: number, evicted: (program: Program) => void) {
+  constructor(
+    interpreter: Interpreter,
+    images: Images,
+    max: number,
+    evicted: (program: Program) => void
+  ) {
     this.#interpreter = interpreter
     this.#images = images
     this.#max = max
@@ -37,7 +42,8 @@ export class Programs {
   get({ hash, code, limits }: MachineRequest): Program {
     const known = this.#programs.peek(hash)
     checkSource(known?.sourceBytes ?? Buffer.byteLength(code), limits)
-    if (known === undefined || !fitsLimits(known, limits)) this.#load(hash, code, limits, known !== undefined)
+    if (known === undefined || !fitsLimits(known, limits))
+      this.#load(hash, code, limits, known !== undefined)
     return this.#programs.get(hash)!
   }
 
@@ -72,5 +78,11 @@ export class Programs {
 function checkSource(used: number, { sourceBytes: allowed }: Limits): void {
   if (used <= allowed) return
   const message = `the code takes ${formatNumber(used)} of ${formatNumber(allowed)} bytes`
-  throw new InvocationFailure({ code: 'CODE_INVALID', message, limit: 'sourceBytes', used, allowed })
+  throw new InvocationFailure({
+    code: 'CODE_INVALID',
+    message,
+    limit: 'sourceBytes',
+    used,
+    allowed
+  })
 }

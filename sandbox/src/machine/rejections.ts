@@ -48,14 +48,19 @@ export class Rejections {
   }
 
   /** The reason of the first unhandled rejection that fails the event. If there is none, adds a warning of the first that does not. */
-  fatalReason(interpreter: Interpreter, isStrict: boolean, warnings: string[]): Pointer | undefined {
+  fatalReason(
+    interpreter: Interpreter,
+    isStrict: boolean,
+    warnings: string[]
+  ): Pointer | undefined {
     const { instance, context } = interpreter
     let warning: string | undefined
     for (const promise of this.#unhandled.values()) {
       const reason = instance.native.promiseResult(context, promise)
       const { message = 'an error', code, stack } = textsOf(interpreter, reason)
       // The error of a host call is made by the bootstrap, with none of the object's functions on the stack.
-      const isOfHostCall = instance.host.asked > 0 && code && stack !== undefined && !position(stack)
+      const isOfHostCall =
+        instance.host.asked > 0 && code && stack !== undefined && !position(stack)
       if (isStrict && !isOfHostCall) return reason
       warning ??= `nothing awaited a promise, which was rejected with "${message.slice(0, 200).toWellFormed()}"; await it, or catch its error`
       if (!isStrict) break
@@ -72,7 +77,8 @@ function textsOf(interpreter: Interpreter, error: Pointer): Record<string, strin
   if (object === 0) return { message: heap.textAt(error) }
   const texts: Record<string, string | undefined> = {}
   for (const { name = '', value } of heap.propertiesOf(object)) {
-    const text = ['message', 'code', 'stack'].includes(name) && value !== 0 ? heap.textAt(value) : undefined
+    const text =
+      ['message', 'code', 'stack'].includes(name) && value !== 0 ? heap.textAt(value) : undefined
     spend(interpreter, PROPERTY_STEPS + ((name.length + (text?.length ?? 0)) >>> 4))
     if (text !== undefined) texts[name] = text
   }

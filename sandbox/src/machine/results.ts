@@ -17,7 +17,14 @@ import type { Running } from './chains.ts'
 import { invalidValue, NO_USAGE, valueFailure } from './failures.ts'
 import { joinMessages, NO_BYTES } from './frame.ts'
 import { CREATING_EVENTS, type HandlerResult } from './handlers.ts'
-import { call, type Interpreter, type Pointer, release, serialise, thrownBy } from './interpreter.ts'
+import {
+  call,
+  type Interpreter,
+  type Pointer,
+  release,
+  serialise,
+  thrownBy
+} from './interpreter.ts'
 import { checkedBytes, type Item, STATE, type Strictness } from './losses.ts'
 import type { InvocationMeter } from './meter.ts'
 import { InvocationFailure, type MachineReply } from './outcome.ts'
@@ -40,7 +47,8 @@ export function results(
   const { object, event, journal } = running
   const refused = decision === 'refuse'
   const writer = new Writer(interpreter, meter, running)
-  const changed = refused || untouched ? NO_BYTES : writer.state(wrapped(interpreter, meter, [state]), object)
+  const changed =
+    refused || untouched ? NO_BYTES : writer.state(wrapped(interpreter, meter, [state]), object)
   if (changed.length > 0 && mayHaveMarks(changed))
     wrapped(interpreter, meter, [state, interpreter.falseValue])
   const rest = writer.rest(call(interpreter, bootstrap.collect, [reply]))
@@ -52,7 +60,11 @@ export function results(
 }
 
 /** The state in its stored form, as the only item of an array. @throws InvocationFailure if it has a name that only a private field may have */
-function wrapped(interpreter: Interpreter, meter: InvocationMeter, operands: readonly Pointer[]): Pointer {
+function wrapped(
+  interpreter: Interpreter,
+  meter: InvocationMeter,
+  operands: readonly Pointer[]
+): Pointer {
   const items = call(interpreter, interpreter.bootstrap.wrap, operands)
   const thrown = thrownBy(interpreter, items)
   if (thrown === 0) return items
@@ -84,7 +96,11 @@ export function partOf(
 }
 
 /** Encodes the host calls that the handler has made since this was last called. @throws InvocationFailure */
-export function requests(interpreter: Interpreter, meter: InvocationMeter, running: Running): Uint8Array {
+export function requests(
+  interpreter: Interpreter,
+  meter: InvocationMeter,
+  running: Running
+): Uint8Array {
   const calls = call(interpreter, interpreter.bootstrap.requested)
   const bytes = new Writer(interpreter, meter, running).calls(calls)
   release(interpreter, calls)
@@ -157,7 +173,8 @@ class Writer {
 
   #serialised(items: Pointer, names: readonly string[]): Uint8Array {
     return (
-      serialise(this.#interpreter, items) ?? refuse(this.#interpreter, this.#meter, items, undefined, names)
+      serialise(this.#interpreter, items) ??
+      refuse(this.#interpreter, this.#meter, items, undefined, names)
     )
   }
 
@@ -218,7 +235,10 @@ function stateChanged(before: Uint8Array, after: Uint8Array): boolean {
   const former = reader.next('the state')!
   try {
     // Shared parts may expand exponentially. Properties that are undefined count while reading, but are no part of the value.
-    return !sameValue(former, new ValueReader(after).next('the state', reader.spent + after.length)!)
+    return !sameValue(
+      former,
+      new ValueReader(after).next('the state', reader.spent + after.length)!
+    )
   } catch (error) {
     if (error instanceof SizeError) return true
     throw error

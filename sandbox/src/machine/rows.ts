@@ -75,7 +75,12 @@ export class RowAccess {
    * @param strictness decides whether a row that loses something in its serialisation is an error or a warning (losses.ts)
    * @returns [result], [error code, message], or 0 if an argument is not a value
    */
-  call(interpreter: Interpreter, meter: InvocationMeter, operands: Pointer, strictness: Strictness): Pointer {
+  call(
+    interpreter: Interpreter,
+    meter: InvocationMeter,
+    operands: Pointer,
+    strictness: Strictness
+  ): Pointer {
     if (!meter.inHandler) return 0
     this.isUsed = true
     if (++this.#calls > ROW_LIMITS.calls) throw tooManyCalls()
@@ -118,7 +123,11 @@ export class RowAccess {
         spend(interpreter, Math.max(0, reader.spent - length))
       }
     }
-    const [name, base, first] = [next('the method') as string, next('the prefix') as string, next('the key')]
+    const [name, base, first] = [
+      next('the method') as string,
+      next('the prefix') as string,
+      next('the key')
+    ]
     this.#isOfRoom = name.startsWith(ROOM)
     const method = this.#isOfRoom ? name.slice(ROOM.length) : name
     if (this.#channel === undefined)
@@ -132,7 +141,9 @@ export class RowAccess {
     if (method !== 'list') return this.#write(keyOf(base, first), next('the row'))
     const range = rangeOf(base, first)
     const rows = this.#read({ type: 'list', range, limit: limitOf(first) }) as readonly Row[]
-    return base === '' ? rows : rows.map(({ key, value }) => ({ key: key.slice(base.length), value }))
+    return base === ''
+      ? rows
+      : rows.map(({ key, value }) => ({ key: key.slice(base.length), value }))
   }
 
   #read(read: RowRead): Value | undefined {
@@ -140,7 +151,8 @@ export class RowAccess {
       ...this.#exchange(),
       read: this.#isOfRoom ? { ...read, isOfRoom: true } : read
     })
-    if ('fault' in answer) throw new InvocationFailure({ code: 'SANDBOX_FAULT', message: answer.fault })
+    if ('fault' in answer)
+      throw new InvocationFailure({ code: 'SANDBOX_FAULT', message: answer.fault })
     if ('code' in answer) throw new RowError(answer.message, answer.code)
     return answer.value
   }
@@ -219,7 +231,8 @@ function rangeOf(base: string, options: Value | undefined): RowRange {
 }
 
 function limitOf(options: Value | undefined): number {
-  const limit = (options as { readonly limit?: Value } | null | undefined)?.limit ?? ROW_LIMITS.usualPage
+  const limit =
+    (options as { readonly limit?: Value } | null | undefined)?.limit ?? ROW_LIMITS.usualPage
   if (typeof limit !== 'number' || !Number.isInteger(limit) || limit < 0)
     throw new RowError('limit has to be a whole number')
   if (limit <= ROW_LIMITS.pageRows) return limit

@@ -81,7 +81,11 @@ const FRAME_PROGRAM_COUNTER = 28
 
 // Calls a bootstrap function that returns strings. The heap is restored before anything else runs, so it is harmless if the budget runs out
 // here, or if the interpreter crashes on its own inconsistent state.
-function textsFrom(interpreter: Interpreter, target: Pointer, operands: readonly Pointer[]): string[] {
+function textsFrom(
+  interpreter: Interpreter,
+  target: Pointer,
+  operands: readonly Pointer[]
+): string[] {
   try {
     return readTexts(interpreter, call(interpreter, target, operands))
   } catch (stopped) {

@@ -32,7 +32,10 @@ export function selfCheck(machine: Machine): void {
     chain: 0
   } as const
   const counted = machine.run({ ...request, limits: DEFAULT_LIMITS })
-  const stopped = machine.run({ ...request, limits: { ...DEFAULT_LIMITS, instructions: INSTRUCTIONS - 1 } })
+  const stopped = machine.run({
+    ...request,
+    limits: { ...DEFAULT_LIMITS, instructions: INSTRUCTIONS - 1 }
+  })
   if (!counted.ok || counted.usage.instructions !== INSTRUCTIONS) {
     const outcome = counted.ok
       ? `counts ${counted.usage.instructions} instructions`
@@ -40,6 +43,9 @@ export function selfCheck(machine: Machine): void {
     throw new RewriteError('MISCOUNTS', `the self-check ${outcome}, and must count ${INSTRUCTIONS}`)
   }
   if (stopped.ok || stopped.error.code !== 'INSTRUCTIONS_EXCEEDED') {
-    throw new RewriteError('MISCOUNTS', 'the self-check was not stopped one instruction before its end')
+    throw new RewriteError(
+      'MISCOUNTS',
+      'the self-check was not stopped one instruction before its end'
+    )
   }
 }

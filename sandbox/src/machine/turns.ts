@@ -55,7 +55,10 @@ export function runTurn(
     spend(FRAME_STEPS * frames.length)
     // The interpreter has copied the previous stack's text by now.
     native.free(written)
-    written = writeText(instance, authorsStack(frames, code === undefined ? undefined : SourceMap.of(code)))
+    written = writeText(
+      instance,
+      authorsStack(frames, code === undefined ? undefined : SourceMap.of(code))
+    )
     return written
   }
   let steps: number | undefined

@@ -9,7 +9,18 @@
 // Nor are weak collections, and hidden properties such as the `lastIndex` of a regular expression.
 import { MARKS } from '../wasm/marks.ts'
 import { Functions } from './functions.ts'
-import { BUFFER, CLASS, DELETED, ENTRY, type Heap, OBJECT, SHAPE, TABLE, TYPE, VIEW } from './heap.ts'
+import {
+  BUFFER,
+  CLASS,
+  DELETED,
+  ENTRY,
+  type Heap,
+  OBJECT,
+  SHAPE,
+  TABLE,
+  TYPE,
+  VIEW
+} from './heap.ts'
 import type { Interpreter, Pointer } from './interpreter.ts'
 
 /** An object, or the cell of a captured variable. */
@@ -190,8 +201,14 @@ class Walk {
     if (this.#met.has(object)) return
     const heap = this.#heap
     const writer = this.#functions.writerOf(object)
-    if (writer === undefined ? !this.#isAuthors(object) : FOREIGN.includes(writer)) this.#met.add(object)
-    else this.#add({ at: object, isCell: false, name: (writer && heap.nameOfFunction(object)) || name })
+    if (writer === undefined ? !this.#isAuthors(object) : FOREIGN.includes(writer))
+      this.#met.add(object)
+    else
+      this.#add({
+        at: object,
+        isCell: false,
+        name: (writer && heap.nameOfFunction(object)) || name
+      })
   }
 
   #add(holder: Holder): void {
@@ -211,12 +228,16 @@ class Walk {
     const kind = heap.classOf(object)
     // A bound function belongs to the writer of its target, and a proxy to that of its handler.
     if (kind === CLASS.bound)
-      return !FOREIGN.includes(this.#functions.writerOf(heap.objectAt(heap.word(object + OBJECT.first))))
+      return !FOREIGN.includes(
+        this.#functions.writerOf(heap.objectAt(heap.word(object + OBJECT.first)))
+      )
     if (kind === CLASS.proxy)
       return !this.#inheritsForeign(heap.objectAt(heap.word(object + OBJECT.first) + 8))
     if (kind === CLASS.generator) {
       const frame = heap.word(heap.word(object + OBJECT.first) + GENERATOR.frame)
-      return frame !== 0 && this.#functions.writerOf(heap.objectAt(frame + FRAME.function)) === 'author'
+      return (
+        frame !== 0 && this.#functions.writerOf(heap.objectAt(frame + FRAME.function)) === 'author'
+      )
     }
     return !this.#inheritsForeign(object)
   }
@@ -225,7 +246,8 @@ class Walk {
     const heap = this.#heap
     // A loop, because the chain of prototypes may be longer than the stack is deep.
     const chain: number[] = []
-    for (let at = object; at !== 0 && !this.#isForeign.has(at); at = heap.prototypeOf(at)) chain.push(at)
+    for (let at = object; at !== 0 && !this.#isForeign.has(at); at = heap.prototypeOf(at))
+      chain.push(at)
     for (const at of chain.reverse()) this.#isForeign.set(at, this.#hasForeignMethod(at))
     return this.#isForeign.get(object) === true
   }
@@ -254,7 +276,9 @@ function isFunction(heap: Heap, { at, isCell }: Holder): boolean {
 
 /** How an error names a slot: by its variable, or as `Class.field`. */
 function nameOf(heap: Heap, holder: Holder, { key }: Slot): string {
-  return key !== undefined && isFunction(heap, holder) ? `${holder.name}.${heap.labelOf(key)}` : holder.name
+  return key !== undefined && isFunction(heap, holder)
+    ? `${holder.name}.${heap.labelOf(key)}`
+    : holder.name
 }
 
 function firstDifference(before: readonly Slot[], after: readonly Slot[]): Slot | undefined {
@@ -321,7 +345,8 @@ function internalSlotsOf(heap: Heap, object: number, read: Read): Slot[] {
 function entriesAt(head: number, read: Read): Slot[] {
   const slots: Slot[] = []
   for (let link = read(head + ENTRY.next); link !== head; link = read(link + ENTRY.next))
-    if ((read(link + ENTRY.isDeleted) & 0xff) === 0) slots.push(...valuesAt(link + ENTRY.key, 2, read))
+    if ((read(link + ENTRY.isDeleted) & 0xff) === 0)
+      slots.push(...valuesAt(link + ENTRY.key, 2, read))
   return slots
 }
 

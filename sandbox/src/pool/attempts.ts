@@ -46,7 +46,10 @@ export class Attempts {
    * @param now a monotonic clock in milliseconds
    * @throws if the machine fails its self-check
    */
-  static async start(module: Promise<WebAssembly.Module>, now: () => number = steadyMs): Promise<Attempts> {
+  static async start(
+    module: Promise<WebAssembly.Module>,
+    now: () => number = steadyMs
+  ): Promise<Attempts> {
     const compiled = await module
     // These two steps and the first handlers are slow, so each gets an iteration of the event loop. The first wait only reaches the end of this one.
     await setImmediate()
@@ -64,7 +67,9 @@ export class Attempts {
 
   /** Whether the job's next event is attempted too. */
   continues(job: PlannedJob): boolean {
-    return job.limits.isDeployed ? this.#choice.isShort(job.object) : this.takesCode(job.hash, job.code)
+    return job.limits.isDeployed
+      ? this.#choice.isShort(job.object)
+      : this.takesCode(job.hash, job.code)
   }
 
   boundsOf({ limits, hash }: PlannedJob): Bounds {

@@ -35,7 +35,9 @@ const JOB = {
 interface JobParcel {
   /** The ids of sources and sets of limits that the worker can discard. */
   readonly forgotten: readonly number[]
-  readonly code: { readonly number: number; readonly hash: string; readonly source: string } | undefined
+  readonly code:
+    | { readonly number: number; readonly hash: string; readonly source: string }
+    | undefined
   readonly limits: { readonly number: number; readonly limits: Limits } | undefined
   /** The frame and the following events, if they are too large for the ring. */
   readonly frame: Uint8Array | undefined
@@ -95,7 +97,8 @@ export class JobSender extends RingWriter<JobParcel> {
     const limitsNumber = knownLimits ?? this.#next++
     if (knownLimits === undefined) this.#limits.set(limits, limitsNumber)
     const inline = frame.length <= INLINE_BYTES
-    const hasParcel = !inline || known === undefined || knownLimits === undefined || cache !== undefined
+    const hasParcel =
+      !inline || known === undefined || knownLimits === undefined || cache !== undefined
     if (hasParcel) {
       const parcel = {
         forgotten: this.#forgotten.splice(0),
@@ -202,8 +205,12 @@ export class JobReceiver extends RingReader<JobParcel> {
     const parcel = numbers[at + JOB.parcel] === 0 ? undefined : this.parcel()
     if (parcel !== undefined) this.#keep(parcel)
     const code = this.#codes.get(numbers[at + JOB.code]!)!
-    const [frameBytes, followingBytes] = [numbers[at + JOB.frameBytes]!, numbers[at + JOB.followingBytes]!]
-    const bytes = parcel?.frame ?? this.bytes.subarray(bytesAt, bytesAt + frameBytes + followingBytes)
+    const [frameBytes, followingBytes] = [
+      numbers[at + JOB.frameBytes]!,
+      numbers[at + JOB.followingBytes]!
+    ]
+    const bytes =
+      parcel?.frame ?? this.bytes.subarray(bytesAt, bytesAt + frameBytes + followingBytes)
     const request = {
       code: code.source,
       hash: code.hash,
@@ -219,7 +226,13 @@ export class JobReceiver extends RingReader<JobParcel> {
       limits: this.#limits.get(numbers[at + JOB.limits]!)!
     }
     const hasRows = numbers[at + JOB.hasRows] === 1
-    return { code, hasRows, expected: numbers[at + JOB.expected]!, round: numbers[at + JOB.round]!, request }
+    return {
+      code,
+      hasRows,
+      expected: numbers[at + JOB.expected]!,
+      round: numbers[at + JOB.round]!,
+      request
+    }
   }
 
   #keep({ forgotten, code, limits }: JobParcel): void {

@@ -41,7 +41,8 @@ export class Lanes implements Executor {
   }
 
   run(request: MachineRequest, fairness: string, answer: Job['answer'], workerId?: WorkerId): void {
-    if (request.limits.isDeployed !== true) return this.#short.run(request, fairness, answer, workerId)
+    if (request.limits.isDeployed !== true)
+      return this.#short.run(request, fairness, answer, workerId)
     const job = { request, fairness, answer, workerId }
     if (workerId !== undefined) return this.#resume(job)
     // The next call of a slow object may be a short one, which must not wait in the long lane's queue.
@@ -71,17 +72,28 @@ export class Lanes implements Executor {
       // A later event of the job that has outgrown the allowance counts as not run, so the caller sends it again.
       const end = reply.following?.findIndex(isExceeded) ?? -1
       const following = end < 0 ? reply.following : reply.following?.slice(0, end)
-      if (following?.some(isWaiting)) this.#suspended.set(request.chain, { workerId: workerId!, history })
+      if (following?.some(isWaiting))
+        this.#suspended.set(request.chain, { workerId: workerId!, history })
       answer(end < 0 ? reply : { ...reply, following: following! }, workerId)
     }
-    this.#short.run({ ...request, limits: shortLimitsOf(request.limits) }, fairness, onReply, job.workerId)
+    this.#short.run(
+      { ...request, limits: shortLimitsOf(request.limits) },
+      fairness,
+      onReply,
+      job.workerId
+    )
   }
 
   // Runs a handler's requests again in the long lane. Only the last reply is passed on: the caller already has the earlier ones.
   #repeat(job: Job, [request, ...later]: readonly MachineRequest[], workerId?: WorkerId): void {
     const next: Job['answer'] = (reply, id) =>
       isWaiting(reply) ? this.#repeat(job, later, id) : job.answer(reply, id)
-    this.#runLong({ ...job, request: request!, answer: later.length === 0 ? job.answer : next, workerId })
+    this.#runLong({
+      ...job,
+      request: request!,
+      answer: later.length === 0 ? job.answer : next,
+      workerId
+    })
   }
 
   #runLong(job: Job): void {
@@ -96,7 +108,10 @@ export class Lanes implements Executor {
     // The long lane is fair between groups of jobs. All objects that have run into their limits share one group, and any other job belongs to that of its
     // code and its caller's address.
     const isEndless = this.#lengths.get(fairness) === 'endless'
-    this.#long.run({ ...job, answer }, isEndless ? 'endless' : `${request.hash} ${sourceOf(request.address)}`)
+    this.#long.run(
+      { ...job, answer },
+      isEndless ? 'endless' : `${request.hash} ${sourceOf(request.address)}`
+    )
   }
 }
 
@@ -108,7 +123,8 @@ function isLarge({ frame, code, cache }: MachineRequest): boolean {
 
 function lengthOf(reply: MachineReply): Length {
   const { instructions, steps } = reply.usage
-  if (instructions <= SHORT_RUN.limits.instructions && steps <= SHORT_RUN.limits.steps) return 'short'
+  if (instructions <= SHORT_RUN.limits.instructions && steps <= SHORT_RUN.limits.steps)
+    return 'short'
   return isExceeded(reply) ? 'endless' : 'long'
 }
 

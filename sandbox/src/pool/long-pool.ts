@@ -41,7 +41,8 @@ export class LongPool {
     if (this.#closed) return job.answer(failed('CLOSED', 'the sandbox is closed'))
     if (job.workerId !== undefined) return this.#runPinned(job, group)
     const waiting = [...this.#queue].filter((other) => other.group === group).length
-    if (waiting >= LONG_RUNS.queuedPerGroup || this.#queue.size >= LONG_RUNS.queued) return job.answer(BUSY)
+    if (waiting >= LONG_RUNS.queuedPerGroup || this.#queue.size >= LONG_RUNS.queued)
+      return job.answer(BUSY)
     // After this time the caller has nearly given up, and would not get the result.
     const timer = setTimeout(() => this.#refuse(queued, BUSY), LONG_RUNS.queuedMs)
     const queued = { job, group, timer }
@@ -122,7 +123,10 @@ export class LongPool {
     slot.ready.catch((error: Error) => {
       void this.#end(slot)
       for (const queued of this.#queue)
-        this.#refuse(queued, failed('SANDBOX_FAULT', `no worker could be started: ${error.message}`))
+        this.#refuse(
+          queued,
+          failed('SANDBOX_FAULT', `no worker could be started: ${error.message}`)
+        )
     })
   }
 
@@ -152,4 +156,7 @@ export class LongPool {
   }
 }
 
-const BUSY = failed('BUSY', 'all workers for long calls are taken; nothing was done, so try again later')
+const BUSY = failed(
+  'BUSY',
+  'all workers for long calls are taken; nothing was done, so try again later'
+)

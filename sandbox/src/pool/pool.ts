@@ -42,7 +42,8 @@ export class Pool implements Executor {
     }
     const probing = supervision && { request: supervision.probe, onLost }
     const requeue = (jobs: readonly Job[]) => this.#requeue(jobs)
-    this.#createSlots = () => Array.from({ length: workers }, () => new Slot(module, requeue, false, probing))
+    this.#createSlots = () =>
+      Array.from({ length: workers }, () => new Slot(module, requeue, false, probing))
   }
 
   /** A pool whose workers are ready. @throws if a worker fails to start */
@@ -66,7 +67,8 @@ export class Pool implements Executor {
     if (this.#closed) answer(failed('CLOSED', 'the sandbox is closed'))
     else if (idlest !== undefined) this.#slotFor(job, idlest).give(job)
     else if (this.#queue.push(fairness, job, workerId !== undefined)) this.#dispatch()
-    else answer(failed('BUSY', `${this.#queue.size} invocations are waiting already; try again later`))
+    else
+      answer(failed('BUSY', `${this.#queue.size} invocations are waiting already; try again later`))
   }
 
   async close(): Promise<void> {
@@ -87,7 +89,8 @@ export class Pool implements Executor {
 
   #requeue(jobs: readonly Job[]): void {
     for (const job of jobs.toReversed()) {
-      if (this.#closed) job.answer(failed('CLOSED', 'the sandbox was closed before the invocation ended'))
+      if (this.#closed)
+        job.answer(failed('CLOSED', 'the sandbox was closed before the invocation ended'))
       else this.#queue.unshift(job.fairness, job)
     }
     this.#dispatch()

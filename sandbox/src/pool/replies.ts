@@ -59,7 +59,8 @@ export class ReplySender extends RingWriter<ReplyParcel> {
     const replies = [first, ...(first.following ?? [])]
     let at = 8 * NUMBERS * replies.length
     const length = replies.reduce((sum, reply) => sum + bytesOf(reply), at)
-    const own = length > INLINE_BYTES ? new Uint8Array(Buffer.allocUnsafeSlow(length).buffer) : undefined
+    const own =
+      length > INLINE_BYTES ? new Uint8Array(Buffer.allocUnsafeSlow(length).buffer) : undefined
     const bytes = own ?? this.bytes.subarray(this.bytesAt)
     const numbers = new Float64Array(bytes.buffer, bytes.byteOffset, NUMBERS * replies.length)
     for (const [index, reply] of replies.entries()) {
@@ -178,6 +179,9 @@ export class ReplyReceiver extends RingReader<ReplyParcel> {
     }
     const first = replyOf(0)
     if (count === 1) return parcel?.cache === undefined ? first : { ...first, cache: parcel.cache }
-    return { ...first, following: Array.from({ length: count - 1 }, (_, index) => replyOf(index + 1)) }
+    return {
+      ...first,
+      following: Array.from({ length: count - 1 }, (_, index) => replyOf(index + 1))
+    }
   }
 }

@@ -176,7 +176,9 @@ export class Slot {
       workerData,
       transferList: [jobPortThere, replyPortThere, answerPortThere],
       // A worker inherits the process's options by default, and some, such as an inline script, make no sense for it.
-      execArgv: process.execArgv.filter((option) => option.startsWith('--experimental-strip-types')),
+      execArgv: process.execArgv.filter((option) =>
+        option.startsWith('--experimental-strip-types')
+      ),
       resourceLimits: { stackSizeMb: SANDBOX_LIMITS.stackMegabytes }
     })
     this.#worker = worker
@@ -207,7 +209,9 @@ export class Slot {
       }
     }
     worker.on('error', (error) => lost(`the worker failed: ${(error as Error).message}`, error))
-    worker.on('exit', () => lost('the worker ended', new Error('the worker ended before it was ready')))
+    worker.on('exit', () =>
+      lost('the worker ended', new Error('the worker ended before it was ready'))
+    )
   }
 
   #receive(): void {
@@ -291,7 +295,8 @@ export class Slot {
     this.#state = 'dead'
     this.#hasDied = true
     this.#endWorker()
-    if (this.#probing !== undefined) this.#retry = setTimeout(() => this.#startSuccessor(), RETRY_MS).unref()
+    if (this.#probing !== undefined)
+      this.#retry = setTimeout(() => this.#startSuccessor(), RETRY_MS).unref()
   }
 
   #endWorker(): void {

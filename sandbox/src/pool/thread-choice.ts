@@ -45,7 +45,11 @@ const DECAY = 7 / 8
 const MAX_ESTIMATE = 8 * EVENT_STEPS
 
 /** The rate of a token bucket of steps: 5 % of the thread, with one second's worth as the burst. */
-export const ATTEMPT_RATE = { size: 1_000 * ATTEMPT.stepsPerMs, gain: ATTEMPT.stepsPerMs, everyMs: 1 }
+export const ATTEMPT_RATE = {
+  size: 1_000 * ATTEMPT.stepsPerMs,
+  gain: ATTEMPT.stepsPerMs,
+  everyMs: 1
+}
 
 /** The thread's load is measured over this many milliseconds, and counts as saturated from this share of a core. */
 const WINDOW_MS = 100
@@ -67,7 +71,10 @@ export class ThreadChoice {
   #owed = 0
 
   /** @param cpuMicros the CPU time of this thread; undefined if it is unknown, or if there is no other core */
-  constructor(now: () => number, cpuMicros = availableParallelism() > 1 ? threadMicros : () => undefined) {
+  constructor(
+    now: () => number,
+    cpuMicros = availableParallelism() > 1 ? threadMicros : () => undefined
+  ) {
     this.#now = now
     this.#cpuMicros = cpuMicros
     this.#window = { since: now(), cpu: cpuMicros() ?? 0, isShared: false }
@@ -94,8 +101,10 @@ export class ThreadChoice {
 
   measured(object: string, steps: number): void {
     const known = this.#estimates.get(object)
-    if (known !== undefined) known.steps = Math.min(MAX_ESTIMATE, Math.max(steps, DECAY * known.steps))
-    else if (steps >= TRACKED_STEPS) this.#estimates.set(object, { steps: Math.min(MAX_ESTIMATE, steps) })
+    if (known !== undefined)
+      known.steps = Math.min(MAX_ESTIMATE, Math.max(steps, DECAY * known.steps))
+    else if (steps >= TRACKED_STEPS)
+      this.#estimates.set(object, { steps: Math.min(MAX_ESTIMATE, steps) })
   }
 
   /** Records an attempt that ended without a reply. The estimate becomes the highest, because steps do not show every cause, such as awaiting the host. */

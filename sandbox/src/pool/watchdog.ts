@@ -47,7 +47,11 @@ export class Watchdog {
    * @param stuck called when there was no progress for the running job's timeout, or the worker is blocked
    * @param cpuTimes without it, no worker counts as blocked
    */
-  constructor(sample: () => ProgressSample, stuck: (afterMs: number) => void, cpuTimes?: () => CpuTimes) {
+  constructor(
+    sample: () => ProgressSample,
+    stuck: (afterMs: number) => void,
+    cpuTimes?: () => CpuTimes
+  ) {
     this.#cpuTimes = cpuTimes
     this.#sample = sample
     this.#stuck = stuck

@@ -26,10 +26,14 @@ interface TranslatedReply extends Translated {
   readonly end: Position
 }
 
-const sizeCalculation = ({ cbor, message }: Translated) => cbor.length + message.length + ENTRY_BYTES
+const sizeCalculation = ({ cbor, message }: Translated) =>
+  cbor.length + message.length + ENTRY_BYTES
 
 /** A reader adds to the `starts` of its position. */
-const copyOfPosition = (position: Position): Position => ({ ...position, starts: position.starts.slice() })
+const copyOfPosition = (position: Position): Position => ({
+  ...position,
+  starts: position.starts.slice()
+})
 
 export class TranslationCache {
   readonly #states: LRUCache<string, Translated>
@@ -69,7 +73,12 @@ export class TranslationCache {
     const translated = itemToCbor(message, from, maxBytes)
     if (translated === undefined) return undefined
     const [cbor, end] = translated
-    this.#replies.set(object, { cbor, message: new Uint8Array(message), maxBytes, end: copyOfPosition(end) })
+    this.#replies.set(object, {
+      cbor,
+      message: new Uint8Array(message),
+      maxBytes,
+      end: copyOfPosition(end)
+    })
     return translated
   }
 
@@ -79,6 +88,9 @@ export class TranslationCache {
     const both = Buffer.allocUnsafeSlow(cbor.length + message.length)
     both.set(cbor)
     both.set(message, cbor.length)
-    this.#states.set(object, { cbor: both.subarray(0, cbor.length), message: both.subarray(cbor.length) })
+    this.#states.set(object, {
+      cbor: both.subarray(0, cbor.length),
+      message: both.subarray(cbor.length)
+    })
   }
 }

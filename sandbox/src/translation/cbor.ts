@@ -50,5 +50,9 @@ const PROTO = Buffer.from('__proto__')
 
 /** Whether the bytes spell `__proto__`, the one property name that nodes refuse. */
 export function isProto(bytes: Uint8Array, start: number, end: number): boolean {
-  return end - start === PROTO.length && bytes[start] === PROTO[0] && PROTO.equals(bytes.subarray(start, end))
+  return (
+    end - start === PROTO.length &&
+    bytes[start] === PROTO[0] &&
+    PROTO.equals(bytes.subarray(start, end))
+  )
 }

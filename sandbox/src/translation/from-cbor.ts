@@ -101,7 +101,8 @@ class Translation {
     if (short < 24) return short
     if (short > 27) throw UNUSUAL
     let argument = 0
-    for (let left = 1 << (short - 24); left > 0; left--) argument = 256 * argument + this.#input.byte()
+    for (let left = 1 << (short - 24); left > 0; left--)
+      argument = 256 * argument + this.#input.byte()
     if (argument >= Number.MAX_SAFE_INTEGER) throw UNUSUAL
     return argument
   }
@@ -219,7 +220,8 @@ class Translation {
       this.#bigint(tag === CBOR_TAG.negativeBigint)
     else if (depth >= VALUE_DEPTH) throw UNUSUAL
     else if (tag === CBOR_TAG.date) this.#date()
-    else if (tag === CBOR_TAG.set || tag === CBOR_TAG.map) this.#collection(tag === CBOR_TAG.map, depth)
+    else if (tag === CBOR_TAG.set || tag === CBOR_TAG.map)
+      this.#collection(tag === CBOR_TAG.map, depth)
     else throw UNUSUAL
   }
 

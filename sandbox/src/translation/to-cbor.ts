@@ -284,7 +284,8 @@ class Translation {
     }
     out.length = head
     writeHead(out, MAJOR.map, parts.length)
-    for (const { start, end } of parts.sort((a, b) => a.rank - b.rank)) out.copy(written, start, end)
+    for (const { start, end } of parts.sort((a, b) => a.rank - b.rank))
+      out.copy(written, start, end)
   }
 
   #bytes(): void {
@@ -346,7 +347,8 @@ function writeHead(to: Sink, major: number, argument: number): void {
   const size = argument < 2 ** 8 ? 0 : argument < 2 ** 16 ? 1 : argument < 2 ** 32 ? 2 : 3
   bytes[to.length++] = (major << 5) | (24 + size)
   if (size === 3) to.length = bytes.writeUInt32BE(Math.floor(argument / 2 ** 32), to.length)
-  for (let shift = size >= 2 ? 24 : 8 * size; shift >= 0; shift -= 8) bytes[to.length++] = argument >>> shift
+  for (let shift = size >= 2 ? 24 : 8 * size; shift >= 0; shift -= 8)
+    bytes[to.length++] = argument >>> shift
 }
 
 /** A float takes 16, 32 or 64 bits: the fewest that hold it exactly. */

@@ -8,7 +8,10 @@ import { TAG } from './format.ts'
 import { VALUE_DEPTH, type Value } from './value.ts'
 
 /** @param message one that was encoded or checked here, so it is well-formed and not nested too deeply */
-export function withArrays(message: Uint8Array): { readonly bytes: Uint8Array; readonly plan: Uint8Array } {
+export function withArrays(message: Uint8Array): {
+  readonly bytes: Uint8Array
+  readonly plan: Uint8Array
+} {
   const bytes = new Uint8Array(message)
   const cursor = new Cursor(bytes, 1)
   const names = Array.from({ length: cursor.unsigned() }, () => cursor.text())

@@ -62,7 +62,8 @@ export class Cursor {
     const start = this.take(length)
     if (length > 24) return this.buffer.toString('latin1', start, this.at)
     let text = ''
-    for (let index = start; index < this.at; index++) text += String.fromCharCode(this.bytes[index]!)
+    for (let index = start; index < this.at; index++)
+      text += String.fromCharCode(this.bytes[index]!)
     return text
   }
 }

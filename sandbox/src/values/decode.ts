@@ -89,7 +89,11 @@ export class ValueReader {
    * @returns undefined for an undefined item
    * @throws ValueError, and SizeError
    */
-  next(path: string, maxBytes = Number.POSITIVE_INFINITY, allowed?: () => number): Value | undefined {
+  next(
+    path: string,
+    maxBytes = Number.POSITIVE_INFINITY,
+    allowed?: () => number
+  ): Value | undefined {
     this.#spent = 0
     this.#max = maxBytes
     this.#limit = maxBytes
@@ -115,7 +119,8 @@ export class ValueReader {
   #spend(bytes: number): void {
     this.#spent += bytes
     if (this.#spent <= this.#max) return
-    if (this.#allowed === undefined) throw new SizeError(String(this.#path[0]), this.#max, this.#limit)
+    if (this.#allowed === undefined)
+      throw new SizeError(String(this.#path[0]), this.#max, this.#limit)
     this.#limit = this.#allowed()
     this.#max = 2 * this.#limit
     this.#allowed = undefined
@@ -216,8 +221,12 @@ export class ValueReader {
 
   #date(): Date {
     const { bytes, at } = this.#cursor
-    const isNumber = bytes[at] === TAG.integer || (bytes[at] === TAG.float && at + 9 <= bytes.length)
-    if (!isNumber || (bytes[at] === TAG.float && Number.isNaN(this.#cursor.buffer.readDoubleLE(at + 1))))
+    const isNumber =
+      bytes[at] === TAG.integer || (bytes[at] === TAG.float && at + 9 <= bytes.length)
+    if (
+      !isNumber ||
+      (bytes[at] === TAG.float && Number.isNaN(this.#cursor.buffer.readDoubleLE(at + 1)))
+    )
       throw this.#error('is an invalid Date')
     return new Date(this.#value(0) as number)
   }
@@ -269,7 +278,8 @@ export class ValueReader {
     }
     if (tag !== TAG.buffer) throw this.#error('is a byte array without a buffer')
     const size = cursor.unsigned()
-    if (cursor.unsigned() !== FIXED_LENGTH) throw this.#error('has a resizable buffer, which is not a value')
+    if (cursor.unsigned() !== FIXED_LENGTH)
+      throw this.#error('has a resizable buffer, which is not a value')
     if (cursor.at + size > cursor.bytes.length) throw this.#error('ends early')
     return { size, back }
   }
@@ -279,7 +289,8 @@ export class ValueReader {
   // the part's own index.
   #shared(index: number, depth: number): Value | undefined {
     const start = this.#starts[index]
-    if (start === undefined || this.#open[index]) throw this.#error('contains itself, which no value may')
+    if (start === undefined || this.#open[index])
+      throw this.#error('contains itself, which no value may')
     const back = this.#cursor.at
     const next = this.#next
     this.#cursor.at = start

@@ -41,8 +41,14 @@ export function encodeParts(parts: readonly Part[]): Uint8Array<ArrayBuffer> {
 }
 
 /** Like `encodeParts`, for values of any size that share one name. */
-export function encodeItems(name: string, values: readonly unknown[], wrapping = 0): Uint8Array<ArrayBuffer> {
-  return encodeParts(values.map((value) => ({ name, value, maxBytes: Number.POSITIVE_INFINITY, wrapping })))
+export function encodeItems(
+  name: string,
+  values: readonly unknown[],
+  wrapping = 0
+): Uint8Array<ArrayBuffer> {
+  return encodeParts(
+    values.map((value) => ({ name, value, maxBytes: Number.POSITIVE_INFINITY, wrapping }))
+  )
 }
 
 function writeParts(messages: Messages, parts: readonly Part[]): void {
@@ -145,7 +151,8 @@ function invalid(depth: number, problem: string): ValueError {
 
 function spend(bytes: number): void {
   spent += bytes
-  if (spent > current.maxBytes) throw new SizeError(current.name, current.maxBytes, current.maxBytes)
+  if (spent > current.maxBytes)
+    throw new SizeError(current.name, current.maxBytes, current.maxBytes)
 }
 
 function write(value: unknown, depth: number): void {
@@ -215,7 +222,8 @@ function writeObject(value: object, depth: number): void {
 // Read without running code of the caller's: a constructor or its name may be an accessor.
 function constructorNameOf(value: object): string {
   const maker = Object.getOwnPropertyDescriptor(Object.getPrototypeOf(value), 'constructor')?.value
-  const name = typeof maker === 'function' ? Object.getOwnPropertyDescriptor(maker, 'name')?.value : undefined
+  const name =
+    typeof maker === 'function' ? Object.getOwnPropertyDescriptor(maker, 'name')?.value : undefined
   return typeof name === 'string' && name !== '' ? name : 'strange object'
 }
 

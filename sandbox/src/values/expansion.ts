@@ -63,7 +63,8 @@ export function expandedSizes({ bytes }: Outline): number[] {
       }
       default: {
         const count = cursor.unsigned()
-        let size = head(tag === TAG.map ? count / 2 : count) + (tag === TAG.array ? 0 : COLLECTION_TAG_BYTES)
+        let size =
+          head(tag === TAG.map ? count / 2 : count) + (tag === TAG.array ? 0 : COLLECTION_TAG_BYTES)
         for (let left = count; left > 0; left--) size += next()
         return size
       }
@@ -77,7 +78,8 @@ export function expandedSizes({ bytes }: Outline): number[] {
       const isAbsent = bytes[cursor.at] === TAG.undefined
       const value = next()
       if (isAbsent) continue
-      size += value + (name % 2 === 1 ? encodedSize(String((name - 1) / 2)) : (names[name / 2 - 1] ?? 0))
+      size +=
+        value + (name % 2 === 1 ? encodedSize(String((name - 1) / 2)) : (names[name / 2 - 1] ?? 0))
       count++
     }
     return head(count) + size

@@ -11,12 +11,16 @@ export function encodedSize(value: Value): number {
     return 1 + withHead(Math.ceil((value < 0n ? -1n - value : value).toString(16).length / 2))
   if (typeof value === 'boolean' || value === null) return 1
   if (value instanceof Uint8Array) return withHead(value.length)
-  if (isArray(value)) return value.reduce((sum: number, item) => sum + encodedSize(item), head(value.length))
+  if (isArray(value))
+    return value.reduce((sum: number, item) => sum + encodedSize(item), head(value.length))
   if (value instanceof Date) return 1 + numberSize(Date.prototype.getTime.call(value) / 1000)
   if (isCollection(value)) {
     const items = itemsOf(value)
     const count = value instanceof Map ? items.length / 2 : items.length
-    return items.reduce((sum: number, item) => sum + encodedSize(item), COLLECTION_TAG_BYTES + head(count))
+    return items.reduce(
+      (sum: number, item) => sum + encodedSize(item),
+      COLLECTION_TAG_BYTES + head(count)
+    )
   }
   let [size, count] = [0, 0]
   for (const name of Object.keys(value)) {

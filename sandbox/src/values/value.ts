@@ -40,7 +40,9 @@ export class SizeError extends Error {
   readonly allowed: number
 
   constructor(part: string, used: number, allowed: number, isExact = false) {
-    super(`${part} takes ${isExact ? '' : 'more than '}${used} bytes; at most ${allowed} are allowed`)
+    super(
+      `${part} takes ${isExact ? '' : 'more than '}${used} bytes; at most ${allowed} are allowed`
+    )
     this.name = 'SizeError'
     this.used = used
     this.allowed = allowed
@@ -69,7 +71,9 @@ export function wellFormedName(name: string): string {
 
 /** Is it an object made by `{}` or without a prototype, in any realm? */
 export function isPlainObject(value: unknown): value is PlainObject {
-  return typeof value === 'object' && value !== null && !types.isProxy(value) && hasPlainPrototype(value)
+  return (
+    typeof value === 'object' && value !== null && !types.isProxy(value) && hasPlainPrototype(value)
+  )
 }
 
 /** Like `isPlainObject`, for an object that is known not to be a Proxy. */
@@ -98,7 +102,8 @@ export function sameValue(a: Value, b: Value): boolean {
       a.every((item, index) => sameValue(item, b[index]!))
     )
   }
-  if (a instanceof Date || b instanceof Date) return a instanceof Date && b instanceof Date && +a === +b
+  if (a instanceof Date || b instanceof Date)
+    return a instanceof Date && b instanceof Date && +a === +b
   if (isCollection(a) || isCollection(b)) {
     return (
       isCollection(a) &&
@@ -123,7 +128,9 @@ export function isCollection(value: unknown): value is Collection {
 /** The members of a Set, or a Map's keys and values, alternating. It runs no method that the collection itself defines. */
 export function itemsOf(collection: Collection): Value[] {
   if (collection instanceof Set)
-    return [...Set.prototype.values.call(collection)].map((member, _, all) => unboxed(member, all.length))
+    return [...Set.prototype.values.call(collection)].map((member, _, all) =>
+      unboxed(member, all.length)
+    )
   const items: Value[] = []
   const size = Reflect.get(Map.prototype, 'size', collection)
   Map.prototype.forEach.call(collection, (value, key) => items.push(unboxed(key, size), value))

@@ -105,7 +105,15 @@ function countedRealloc(places: AppendedPlaces): number[] {
     ...[...get(old), OP.i32Eqz, OP.if, EMPTY],
     ...[...get(bytes), OP.i32Eqz, OP.if, EMPTY, OP.i32Const, 0, OP.return, OP.end],
     ...[...get(0), ...get(bytes), ...call(appended('allocator.malloc')), OP.return, OP.end],
-    ...[...get(bytes), OP.i32Eqz, OP.if, EMPTY, ...get(0), ...get(old), ...call(appended('allocator.free'))],
+    ...[
+      ...get(bytes),
+      OP.i32Eqz,
+      OP.if,
+      EMPTY,
+      ...get(0),
+      ...get(old),
+      ...call(appended('allocator.free'))
+    ],
     ...[OP.i32Const, 0, OP.return, OP.end],
     ...[...chunkSize(old), OP.localSet, oldChunk],
     ...refuseBeyondLimit(bytes, oldChunk),
@@ -139,7 +147,18 @@ function call(target: number): number[] {
 
 // The size of the chunk that a local points to: load(pointer - 4) & ~7
 function chunkSize(pointer: number): number[] {
-  return [...get(pointer), OP.i32Const, HEADER, OP.i32Sub, OP.i32Load, 2, 0, OP.i32Const, 0x78, OP.i32And]
+  return [
+    ...get(pointer),
+    OP.i32Const,
+    HEADER,
+    OP.i32Sub,
+    OP.i32Load,
+    2,
+    0,
+    OP.i32Const,
+    0x78,
+    OP.i32And
+  ]
 }
 
 function noteTop(pointer: number, chunk: number): number[] {
@@ -170,7 +189,16 @@ const OVERHEAD = 24
 function refuseBeyondLimit(bytes: number, returned?: number): number[] {
   const used = returned === undefined ? TOTAL : [...TOTAL, ...get(returned), OP.i32Sub]
   return [
-    ...[...get(bytes), OP.i64ExtendU, ...used, OP.i64ExtendU, OP.i64Add, OP.i64Const, OVERHEAD, OP.i64Add],
+    ...[
+      ...get(bytes),
+      OP.i64ExtendU,
+      ...used,
+      OP.i64ExtendU,
+      OP.i64Add,
+      OP.i64Const,
+      OVERHEAD,
+      OP.i64Add
+    ],
     ...[OP.globalGet, ...meterIndex('memoryLimit'), OP.i64ExtendU, OP.i64GtU, OP.if, EMPTY],
     ...[...get(bytes), OP.globalSet, ...meterIndex('memoryRefused'), OP.unreachable, OP.end]
   ]

@@ -18,7 +18,8 @@ export class Reader {
   }
 
   byte(): number {
-    if (this.at >= this.end) throw new RewriteError('MALFORMED', `the binary ends early, at byte ${this.at}`)
+    if (this.at >= this.end)
+      throw new RewriteError('MALFORMED', `the binary ends early, at byte ${this.at}`)
     return this.bytes[this.at++]!
   }
 
@@ -42,7 +43,8 @@ export class Reader {
     for (let shift = 0; shift < 35; shift += 7) {
       const byte = this.byte()
       value |= (byte & 0x7f) << shift
-      if ((byte & 0x80) === 0) return shift < 28 && (byte & 0x40) !== 0 ? value | (-1 << (shift + 7)) : value
+      if ((byte & 0x80) === 0)
+        return shift < 28 && (byte & 0x40) !== 0 ? value | (-1 << (shift + 7)) : value
     }
     throw this.#tooLong(32)
   }
@@ -68,7 +70,10 @@ export class Reader {
   }
 
   #tooLong(bits: number): RewriteError {
-    return new RewriteError('MALFORMED', `an integer before byte ${this.at} is longer than ${bits} bits`)
+    return new RewriteError(
+      'MALFORMED',
+      `an integer before byte ${this.at} is longer than ${bits} bits`
+    )
   }
 }
 

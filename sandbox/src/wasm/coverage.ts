@@ -101,7 +101,8 @@ function walk(
     covered = Math.min(covered, depth)
   }
   const target = (label: number) => labels[labels.length - 1 - label]!
-  const goesBackUncovered = (label: number) => target(label).kind === 'loop' && covered < target(label).depth
+  const goesBackUncovered = (label: number) =>
+    target(label).kind === 'loop' && covered < target(label).depth
   const leave = (label: number) => {
     const { kind, joined } = target(label)
     if (kind !== 'loop') target(label).joined = Math.min(joined, covered)

@@ -51,6 +51,9 @@ function fetchBefore(code: Code, first: number, at: number): number {
     code.operand[from + 1] === 0 &&
     code.operand[from + 3] === 1
   if (!isFetch)
-    throw new RewriteError('UNRECOGNISED', 'the dispatch site does not fetch one byte at the program counter')
+    throw new RewriteError(
+      'UNRECOGNISED',
+      'the dispatch site does not fetch one byte at the program counter'
+    )
   return code.operand[from]!
 }

@@ -8,7 +8,8 @@ import { readFile } from 'node:fs/promises'
 export async function readInterpreter(): Promise<Uint8Array> {
   const { RELEASE_SYNC } = await import('quickjs-emscripten')
   const imported = await RELEASE_SYNC.importModuleLoader()
-  if (typeof imported !== 'function') throw new TypeError('quickjs-emscripten has no loader for its engine')
+  if (typeof imported !== 'function')
+    throw new TypeError('quickjs-emscripten has no loader for its engine')
   const path = await new Promise<string>((resolve, reject) => {
     const locateFile = (file: string, folder: string): never => {
       resolve(folder + file)

@@ -76,7 +76,8 @@ export function readOperand(reader: Reader, opcode: number): number {
     skipBulk(reader, operand)
   } else if (opcode === OP.block || opcode === OP.loop || opcode === OP.if) {
     operand = reader.byte()
-    if (operand !== EMPTY && (operand < 0x7c || operand > 0x7f)) refuse(`block type ${operand}`, start)
+    if (operand !== EMPTY && (operand < 0x7c || operand > 0x7f))
+      refuse(`block type ${operand}`, start)
   } else if (INDEXED[opcode] === 1) {
     operand = reader.u32()
   } else if (opcode === OP.brTable) {

@@ -14,7 +14,13 @@ import { RewriteError } from './errors.ts'
 import { I32, isBulk, OP } from './instructions.ts'
 import { mark, markedBulk, markedStore, markSites, STORE_LOCALS, storeLocals } from './marks.ts'
 import type { Placement } from './placement.ts'
-import { branchCounted, countBulk, countInstruction, countSteps, setStackPointer } from './probes.ts'
+import {
+  branchCounted,
+  countBulk,
+  countInstruction,
+  countSteps,
+  setStackPointer
+} from './probes.ts'
 import { deepeningWrites } from './stack-pointer.ts'
 
 export interface Instrumentation {

@@ -13,7 +13,18 @@
 // table leaves a mark that belongs to the table itself.
 import { s32, u32 } from './bytes.ts'
 import type { Code, FunctionCode } from './code.ts'
-import { ELSEWHERE, EMPTY, F32, F64, I32, I64, isBulk, MEMORY_FILL, OP, OPERANDS } from './instructions.ts'
+import {
+  ELSEWHERE,
+  EMPTY,
+  F32,
+  F64,
+  I32,
+  I64,
+  isBulk,
+  MEMORY_FILL,
+  OP,
+  OPERANDS
+} from './instructions.ts'
 import { frameOf } from './stack-pointer.ts'
 
 const SHIFT = 8
@@ -72,7 +83,8 @@ export function markSites(code: Code, body: FunctionCode): MarkSites {
       alone.add(at)
       return
     }
-    const isFramed = local === frame?.local && at > frame.entered && offset + LARGEST_STORE <= frame.size
+    const isFramed =
+      local === frame?.local && at > frame.entered && offset + LARGEST_STORE <= frame.size
     if (isFramed) return
     const { min, max } = open.get(local) ?? { min: offset, max: offset }
     const joined = { min: Math.min(min, offset), max: Math.max(max, offset) }
@@ -101,7 +113,8 @@ export function markSites(code: Code, body: FunctionCode): MarkSites {
         if (operands[index] === operand) operands[index] = UNKNOWN
     }
     if (opcode === OP.localGet || opcode === OP.localTee) operands.push(operand)
-    else if (OPERANDS.gives[opcode] === 1 || (opcode === OP.bulk && !isBulk(operand))) operands.push(UNKNOWN)
+    else if (OPERANDS.gives[opcode] === 1 || (opcode === OP.bulk && !isBulk(operand)))
+      operands.push(UNKNOWN)
   }
   return { before, alone }
 }
@@ -142,7 +155,15 @@ const STORES = ['i32', 'i64', 'f32', 'f64', 'i32', 'i32', 'i64', 'i64', 'i64'] a
 export function markedStore(locals: StoreLocals, store: Uint8Array, offset: number): number[] {
   const value = u32(locals[STORES[store[0]! - OP.i32Store]!])
   return [
-    ...[OP.localSet, ...value, OP.localTee, ...u32(locals.address), OP.localGet, ...value, ...store],
+    ...[
+      OP.localSet,
+      ...value,
+      OP.localTee,
+      ...u32(locals.address),
+      OP.localGet,
+      ...value,
+      ...store
+    ],
     ...mark({ local: locals.address, offset: isCovered(0, offset) ? 0 : offset })
   ]
 }
@@ -167,11 +188,28 @@ const BLOCK = [OP.i32Const, SHIFT, OP.i32ShrU]
  *
  * @param length the local with its last operand; the other two are on the stack
  */
-export function markedBulk({ address, i32 }: StoreLocals, length: number, bulk: Uint8Array): number[] {
-  const [to, from, bytes] = [[OP.localGet, ...u32(address)], u32(i32), [OP.localGet, ...u32(length)]]
+export function markedBulk(
+  { address, i32 }: StoreLocals,
+  length: number,
+  bulk: Uint8Array
+): number[] {
+  const [to, from, bytes] = [
+    [OP.localGet, ...u32(address)],
+    u32(i32),
+    [OP.localGet, ...u32(length)]
+  ]
   const last = [...to, ...bytes, OP.i32Add, OP.i32Const, 1, OP.i32Sub]
   return [
-    ...[OP.localSet, ...from, OP.localTee, ...u32(address), OP.localGet, ...from, ...bytes, ...bulk],
+    ...[
+      OP.localSet,
+      ...from,
+      OP.localTee,
+      ...u32(address),
+      OP.localGet,
+      ...from,
+      ...bytes,
+      ...bulk
+    ],
     ...[...bytes, OP.if, EMPTY, ...markAt(last)],
     // The blocks before the last: fill(table + block(to), 1, block(last) - block(to)). Like the mark above, it is skipped if the length is 0.
     ...[...to, ...BLOCK, OP.i32Const, ...s32(MARKS.table), OP.i32Add, OP.i32Const, 1],

@@ -67,7 +67,11 @@ function calleesFirst(code: Code): FunctionCode[] {
  * @param sizes the sizes of the bounded functions found so far. The function being examined is not yet among them, so recursive functions
  * are never bounded.
  */
-function boundedSize(code: Code, body: FunctionCode, sizes: ReadonlyMap<number, number>): number | undefined {
+function boundedSize(
+  code: Code,
+  body: FunctionCode,
+  sizes: ReadonlyMap<number, number>
+): number | undefined {
   let size = body.afterLast - body.first
   for (let at = body.first; at < body.afterLast && size <= BOUNDED_INSTRUCTIONS; at++) {
     const opcode = code.opcode[at]

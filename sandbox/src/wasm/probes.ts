@@ -17,7 +17,10 @@ export function countInstruction(scratch: number, programCounter: number): numbe
 
 /** Spends native steps. */
 export function countSteps(scratch: number, steps: number): number[] {
-  return [...subtractAndTest(meterIndex('steps'), scratch, [OP.i32Const, ...s32(steps)]), ...TRAP_IF]
+  return [
+    ...subtractAndTest(meterIndex('steps'), scratch, [OP.i32Const, ...s32(steps)]),
+    ...TRAP_IF
+  ]
 }
 
 /** Replaces `br_if label` with an equivalent that runs `count` when the branch is taken. */
@@ -28,7 +31,16 @@ export function branchCounted(count: readonly number[], label: number): number[]
 // left -= cost; pushes (left < 0)
 function subtractAndTest(left: number[], scratch: number, cost: readonly number[]): number[] {
   return [
-    ...[OP.globalGet, ...left, ...cost, OP.i32Sub, OP.localTee, ...u32(scratch), OP.globalSet, ...left],
+    ...[
+      OP.globalGet,
+      ...left,
+      ...cost,
+      OP.i32Sub,
+      OP.localTee,
+      ...u32(scratch),
+      OP.globalSet,
+      ...left
+    ],
     ...[OP.localGet, ...u32(scratch), OP.i32Const, 0, OP.i32LtS]
   ]
 }
@@ -47,7 +59,16 @@ export function countBulk(scratch: number): number[] {
   return [
     ...[OP.localSet, ...length],
     ...[OP.globalGet, ...left, OP.i32Const, 1, OP.i32Sub],
-    ...[OP.localGet, ...length, OP.i32Const, ...shift, OP.i32ShrU, OP.i32Sub, OP.globalSet, ...left],
+    ...[
+      OP.localGet,
+      ...length,
+      OP.i32Const,
+      ...shift,
+      OP.i32ShrU,
+      OP.i32Sub,
+      OP.globalSet,
+      ...left
+    ],
     ...[OP.globalGet, ...left, OP.i32Const, 0, OP.i32LtS, ...TRAP_IF]
   ]
 }

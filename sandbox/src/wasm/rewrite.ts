@@ -57,7 +57,9 @@ export function* rewrite(binary: Uint8Array, layout: Layout): Sliced<Rewritten> 
   writer.raw(binary.subarray(0, 8))
   for (const { id, start, end } of module.sections) {
     const content =
-      id === SECTION.code ? yield* codeSection(plan) : extended(binary.subarray(start, end), additions[id])
+      id === SECTION.code
+        ? yield* codeSection(plan)
+        : extended(binary.subarray(start, end), additions[id])
     writer.byte(id)
     writeSized(writer, content)
   }
@@ -69,7 +71,10 @@ function compile(binary: Uint8Array<ArrayBuffer>): WebAssembly.Module {
   try {
     return new WebAssembly.Module(binary)
   } catch (error) {
-    throw new RewriteError('UNRECOGNISED', `the rewritten binary is not valid: ${(error as Error).message}`)
+    throw new RewriteError(
+      'UNRECOGNISED',
+      `the rewritten binary is not valid: ${(error as Error).message}`
+    )
   }
 }
 
@@ -117,7 +122,13 @@ function additionsTo(module: BinaryModule, { appended }: Plan): Record<number, n
   return {
     [SECTION.type]: appended.map(signature),
     [SECTION.function]: appended.map((_, index) => u32(module.types + index)),
-    [SECTION.global]: METERS.map((meter) => [I32, 1, OP.i32Const, ...s32(initialValue(meter)), OP.end]),
+    [SECTION.global]: METERS.map((meter) => [
+      I32,
+      1,
+      OP.i32Const,
+      ...s32(initialValue(meter)),
+      OP.end
+    ]),
     [SECTION.export]: [
       [...name(STACK_POINTER_EXPORT), KIND.global, 0],
       [...name(TABLE_EXPORT), KIND.table, 0],
@@ -132,7 +143,10 @@ function additionsTo(module: BinaryModule, { appended }: Plan): Record<number, n
 }
 
 /** The content of a section with the entries appended. A section that gets some is a vector. */
-function extended(content: Uint8Array, entries: readonly number[][] | undefined): ArrayLike<number> {
+function extended(
+  content: Uint8Array,
+  entries: readonly number[][] | undefined
+): ArrayLike<number> {
   if (entries === undefined) return content
   const reader = new Reader(content)
   return [...u32(reader.u32() + entries.length), ...content.subarray(reader.at), ...entries.flat()]

@@ -3,7 +3,15 @@
 import { Reader } from './bytes.ts'
 import { RewriteError } from './errors.ts'
 
-export const SECTION = { type: 1, import: 2, function: 3, table: 4, global: 6, export: 7, code: 10 } as const
+export const SECTION = {
+  type: 1,
+  import: 2,
+  function: 3,
+  table: 4,
+  global: 6,
+  export: 7,
+  code: 10
+} as const
 
 /** What an import or an export is. */
 export const KIND = { function: 0, table: 1, memory: 2, global: 3 } as const
@@ -40,7 +48,8 @@ export function readModule(bytes: Uint8Array): BinaryModule {
   const sections = readSections(bytes)
   const open = (id: number): Reader => {
     const section = sections.find((candidate) => candidate.id === id)
-    if (section === undefined) throw new RewriteError('UNRECOGNISED', `the binary has no section ${id}`)
+    if (section === undefined)
+      throw new RewriteError('UNRECOGNISED', `the binary has no section ${id}`)
     return new Reader(bytes, section.start, section.end)
   }
   const parameters = readVector(open(SECTION.type), readType)
@@ -56,7 +65,9 @@ export function readModule(bytes: Uint8Array): BinaryModule {
     functions: imported + declared.length,
     globals: open(SECTION.global).u32(),
     exports: new Map(readVector(open(SECTION.export), readExport)),
-    bodies: readVector(open(SECTION.code), (reader, at) => readBody(reader, imported + at, declared[at]))
+    bodies: readVector(open(SECTION.code), (reader, at) =>
+      readBody(reader, imported + at, declared[at])
+    )
   }
 }
 
@@ -98,8 +109,13 @@ function readImport(reader: Reader): number {
     const limits = reader.byte()
     reader.u32()
     if (limits === 1) reader.u32()
-    else if (limits !== 0) throw new RewriteError('UNRECOGNISED', 'the memory is shared or 64 bits wide')
-  } else throw new RewriteError('UNRECOGNISED', `${name} imports something other than a function or memory`)
+    else if (limits !== 0)
+      throw new RewriteError('UNRECOGNISED', 'the memory is shared or 64 bits wide')
+  } else
+    throw new RewriteError(
+      'UNRECOGNISED',
+      `${name} imports something other than a function or memory`
+    )
   return kind
 }
 
@@ -111,6 +127,7 @@ function readBody(reader: Reader, index: number, parameters: number | undefined)
   const size = reader.u32()
   const start = reader.at
   reader.skip(size)
-  if (parameters === undefined) throw new RewriteError('MALFORMED', `function ${index} has no signature`)
+  if (parameters === undefined)
+    throw new RewriteError('MALFORMED', `function ${index} has no signature`)
   return { index, parameters, start, end: reader.at }
 }

@@ -13,7 +13,8 @@ export function deepeningWrites(code: Code, body: FunctionCode): number[] {
   const writes: number[] = []
   for (let at = body.first; at < body.afterLast; at++) {
     if (code.opcode[at] !== OP.globalSet) continue
-    const restores = frame !== undefined && isRestore(code, at, frame) && at - RESTORE.length >= body.first
+    const restores =
+      frame !== undefined && isRestore(code, at, frame) && at - RESTORE.length >= body.first
     if (!restores) writes.push(at)
   }
   return writes
@@ -47,7 +48,18 @@ export function frameOf(code: Code, body: FunctionCode): Frame | undefined {
 }
 
 const CONTROL: ReadonlySet<number> = new Set([
-  ...[OP.block, OP.loop, OP.if, OP.else, OP.end, OP.br, OP.brIf, OP.brTable, OP.return, OP.unreachable],
+  ...[
+    OP.block,
+    OP.loop,
+    OP.if,
+    OP.else,
+    OP.end,
+    OP.br,
+    OP.brIf,
+    OP.brTable,
+    OP.return,
+    OP.unreachable
+  ],
   ...[OP.call, OP.callIndirect]
 ])
 

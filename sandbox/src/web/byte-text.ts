@@ -9,7 +9,9 @@ const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789'
 
 /** The value of each digit, by its character code. Other characters have -1 or undefined. */
 function digitsOf(alphabet: string, fold = (character: string) => character): Int8Array {
-  return Int8Array.from({ length: 128 }, (_, code) => alphabet.indexOf(fold(String.fromCharCode(code))))
+  return Int8Array.from({ length: 128 }, (_, code) =>
+    alphabet.indexOf(fold(String.fromCharCode(code)))
+  )
 }
 
 const BASE64 = digitsOf(`${LETTERS}+/`)
@@ -29,7 +31,12 @@ export function fromHex(text: string, room: number): Decoded {
 }
 
 /** @param lastChunk `loose`, `strict` or `stop-before-partial` */
-export function fromBase64(text: string, room: number, isUrl: boolean, lastChunk: unknown): Decoded {
+export function fromBase64(
+  text: string,
+  room: number,
+  isUrl: boolean,
+  lastChunk: unknown
+): Decoded {
   const digits = isUrl ? BASE64_URL : BASE64
   const bytes = new Uint8Array(Math.min(room, text.length))
   let written = 0
@@ -58,13 +65,16 @@ export function fromBase64(text: string, room: number, isUrl: boolean, lastChunk
 
   let padding = 0
   for (; text[at] === '=' && length + padding < 4; at = afterSpace(text, at + 1)) padding++
-  if (at < text.length || (padding > 0 && length < 2)) return stop('the padding of the base64 is misplaced')
+  if (at < text.length || (padding > 0 && length < 2))
+    return stop('the padding of the base64 is misplaced')
   if (length > 0 && length + padding < 4) {
     if (lastChunk === 'stop-before-partial') return stop()
-    if (lastChunk === 'strict' || padding > 0 || length === 1) return stop('the base64 is incomplete')
+    if (lastChunk === 'strict' || padding > 0 || length === 1)
+      return stop('the base64 is incomplete')
   }
   const extraBits = chunk % 2 ** ((6 * length) % 8)
-  if (lastChunk === 'strict' && extraBits !== 0) return stop('the base64 has bits after its last byte')
+  if (lastChunk === 'strict' && extraBits !== 0)
+    return stop('the base64 has bits after its last byte')
   writeChunk(text.length)
   return stop()
 }

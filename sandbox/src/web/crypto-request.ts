@@ -22,7 +22,9 @@ export class CryptoRequest {
 
   count(name: string): number {
     const value = this.#fields[name]
-    return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0 ? value : unreadable(name)
+    return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0
+      ? value
+      : unreadable(name)
   }
 
   object(name: string): PlainObject {

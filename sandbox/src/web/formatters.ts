@@ -104,7 +104,8 @@ export function withDefault(locales: readonly string[]): string[] {
 
 /** Parses `[locales, options]`. @throws RangeError if it is too large to pass to ICU, and TypeError if it has another shape */
 export function readKey(key: string): { locales: string[]; options: object } {
-  if (key.length > KEY_CHARACTERS) throw new RangeError('the locales and options of Intl are too long')
+  if (key.length > KEY_CHARACTERS)
+    throw new RangeError('the locales and options of Intl are too long')
   const [locales, options]: [unknown[], object] = JSON.parse(key)
   if (locales.length > LOCALES) throw new RangeError(`Intl takes at most ${LOCALES} locales`)
   for (const value of Object.values(options)) shortText(value)
@@ -115,5 +116,7 @@ export function readKey(key: string): { locales: string[]; options: object } {
 export function shortText(value: unknown): string {
   const text = String(value)
   if (text.length <= TEXT_CHARACTERS) return text
-  throw new RangeError(`a locale or an option of Intl has ${text.length} characters, which is too long`)
+  throw new RangeError(
+    `a locale or an option of Intl has ${text.length} characters, which is too long`
+  )
 }

@@ -61,7 +61,9 @@ export function parseMultipart(type: string, body: Uint8Array, { spend }: Servic
   const names: string[] = []
   const values: Value[] = []
   // The first delimiter needs no line end before it.
-  let at = matches(body, delimiter.subarray(2), 0) ? delimiter.length - 2 : endOf(body, delimiter, 0)
+  let at = matches(body, delimiter.subarray(2), 0)
+    ? delimiter.length - 2
+    : endOf(body, delimiter, 0)
   // Two hyphens follow the last delimiter.
   while (at >= 0 && body[at] !== HYPHEN) {
     const start = endOf(body, END_OF_HEADERS, at)

@@ -57,14 +57,19 @@ export interface Globals {
 
 /** The globals that the code mentions or asks for, under the rules that it declares (packages/dht/model/src/rules.ts). */
 export function globalsFor(code: string): Globals {
-  const mentioned: string[] = GROUPS.filter(([names]) => names.test(code)).map(([, script]) => script)
+  const mentioned: string[] = GROUPS.filter(([names]) => names.test(code)).map(
+    ([, script]) => script
+  )
   // Packages test for these methods, so a bundle has to ask for them. Plain code has no bundler to do that.
   if (!isBundle(code) && BYTE_METHODS.test(code)) mentioned.push('uint8array')
   const requested = requestedGroups(code)
-  const groups = [...new Set([...mentioned, ...ON_REQUEST.filter((script) => requested.includes(script))])]
+  const groups = [
+    ...new Set([...mentioned, ...ON_REQUEST.filter((script) => requested.includes(script))])
+  ]
   const rules = declaredRules(code)
   const isStandard = rules >= RULES.standards
-  if (isStandard && groups.some((group) => WITH_EXCEPTIONS.includes(group))) groups.unshift('exception')
+  if (isStandard && groups.some((group) => WITH_EXCEPTIONS.includes(group)))
+    groups.unshift('exception')
   if (groups.includes('events') && meaningOf(code).followsDom)
     groups.splice(groups.indexOf('events'), 0, 'dom')
   // The standard streams are a large library, so code that cannot tell the difference keeps the small ones. A workflow never does, because

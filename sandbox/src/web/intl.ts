@@ -17,12 +17,22 @@ import type { Services } from './services.ts'
 /** The methods that the formatters offer as they are, with their steps. */
 const METHOD_STEPS: Readonly<Record<Kind, Readonly<Record<string, number>>>> = {
   Collator: {},
-  DateTimeFormat: { format: 1_000, formatToParts: 1_000, formatRange: 10_000, formatRangeToParts: 10_000 },
+  DateTimeFormat: {
+    format: 1_000,
+    formatToParts: 1_000,
+    formatRange: 10_000,
+    formatRangeToParts: 10_000
+  },
   DisplayNames: { of: 3_000 },
   DurationFormat: { format: 25_000, formatToParts: 25_000 },
   ListFormat: { format: 500, formatToParts: 500 },
   Locale: {},
-  NumberFormat: { format: 300, formatToParts: 300, formatRange: 12_000, formatRangeToParts: 12_000 },
+  NumberFormat: {
+    format: 300,
+    formatToParts: 300,
+    formatRange: 12_000,
+    formatRangeToParts: 12_000
+  },
   PluralRules: { select: 500, selectRange: 12_000 },
   RelativeTimeFormat: { format: 500, formatToParts: 500 },
   Segmenter: {}
@@ -42,7 +52,9 @@ const LIST_STEPS = 50_000
 const COMPARISON_STEPS = 120
 
 const LOCALE_PARTS =
-  'baseName language script region calendar caseFirst collation hourCycle numberingSystem numeric'.split(' ')
+  'baseName language script region calendar caseFirst collation hourCycle numberingSystem numeric'.split(
+    ' '
+  )
 
 /** @returns `{ value }`, or `{}` for undefined @throws RangeError and TypeError, which are meant for the handler */
 export function intl([kind, key, method, operands]: readonly Value[], services: Services): Value {
@@ -51,7 +63,8 @@ export function intl([kind, key, method, operands]: readonly Value[], services: 
   const value = isKind(kind)
     ? use(kind, key, method, operands, services)
     : ofLocales(key, method, operands, services)
-  if (typeof value === 'object' && value !== null) services.spend(PART_STEPS * Object.keys(value).length)
+  if (typeof value === 'object' && value !== null)
+    services.spend(PART_STEPS * Object.keys(value).length)
   return value === undefined ? {} : { value: value as Value }
 }
 
@@ -68,7 +81,8 @@ function use(
   const formatter = formatters.get(kind, key)
   if (method === 'check') return undefined
   if (formatter instanceof Intl.Locale) return ofLocale(formatter, method, String(first), spend)
-  if (method === 'resolvedOptions') return Reflect.apply(Reflect.get(formatter, method), formatter, [])
+  if (method === 'resolvedOptions')
+    return Reflect.apply(Reflect.get(formatter, method), formatter, [])
   if (formatter instanceof Intl.Segmenter) return segment(formatter, String(first), spend)
   const steps = Object.hasOwn(METHOD_STEPS[kind], method) ? METHOD_STEPS[kind][method] : undefined
   if (steps === undefined) throw new TypeError(`Intl.${kind} has no method ${method}`)
@@ -83,7 +97,12 @@ function use(
 }
 
 /** The order of two texts. */
-export function collate(key: string, a: string, b: string, { formatters, spend }: Services): number {
+export function collate(
+  key: string,
+  a: string,
+  b: string,
+  { formatters, spend }: Services
+): number {
   spend(COMPARISON_STEPS + key.length / 4 + comparisonSteps(a) + comparisonSteps(b))
   return (formatters.get('Collator', key) as Intl.Collator).compare(a, b)
 }
@@ -107,7 +126,12 @@ function segment(segmenter: Intl.Segmenter, text: string, spend: Services['spend
   return { starts, words }
 }
 
-function ofLocale(locale: Intl.Locale, method: string, name: string, spend: Services['spend']): unknown {
+function ofLocale(
+  locale: Intl.Locale,
+  method: string,
+  name: string,
+  spend: Services['spend']
+): unknown {
   if (method === 'parts') {
     const parts = LOCALE_PARTS.map((part) => [part, Reflect.get(locale, part)]).filter(
       ([, value]) => value !== undefined
@@ -121,18 +145,30 @@ function ofLocale(locale: Intl.Locale, method: string, name: string, spend: Serv
     }
   }
   spend(LIST_STEPS)
-  const asked = /^(?:Collations|HourCycles|NumberingSystems)$/.test(name) ? nearestKnown(locale) : locale
+  const asked = /^(?:Collations|HourCycles|NumberingSystems)$/.test(name)
+    ? nearestKnown(locale)
+    : locale
   return Reflect.get(asked, `get${name}`)?.call(asked)
 }
 
 /** The nearest locale that ICU has. ICU never forgets a locale whose lists it has looked up, so made-up ones would fill the node's memory. */
-function nearestKnown({ baseName, collation, hourCycle, numberingSystem }: Intl.Locale): Intl.Locale {
+function nearestKnown({
+  baseName,
+  collation,
+  hourCycle,
+  numberingSystem
+}: Intl.Locale): Intl.Locale {
   const { locale } = new Intl.NumberFormat(withDefault([baseName])).resolvedOptions()
   return new Intl.Locale(locale, { collation, hourCycle, numberingSystem } as Intl.LocaleOptions)
 }
 
 /** The functions that need no formatter. */
-function ofLocales(key: string, method: string, [operand]: readonly Value[], { spend }: Services): unknown {
+function ofLocales(
+  key: string,
+  method: string,
+  [operand]: readonly Value[],
+  { spend }: Services
+): unknown {
   const { locales } = readKey(key)
   const text = String(operand)
   spend(LOCALE_STEPS * (1 + locales.length) + CHARACTER_STEPS * text.length)

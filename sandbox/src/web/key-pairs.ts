@@ -2,7 +2,14 @@
 // passes it with every request.
 //
 // A key decides how long OpenSSL works. So its kind and its size are checked, and paid for, before OpenSSL sees it.
-import { constants, createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto'
+import {
+  constants,
+  createPrivateKey,
+  createPublicKey,
+  type KeyObject,
+  sign,
+  verify
+} from 'node:crypto'
 import { verifySmallOrder } from '@halley/model/small-order'
 import type { PlainObject, Value } from '../values/value.ts'
 import type { CryptoRequest } from './crypto-request.ts'
@@ -23,7 +30,13 @@ interface Family {
 
 /** By the name of the curve. RSA keys have up to 4,096 bits. */
 const FAMILIES: Readonly<Record<string, Family>> = {
-  Ed25519: { kty: 'OKP', identifier: '300506032b6570', derBytes: 128, numberBytes: 32, steps: 30_000 },
+  Ed25519: {
+    kty: 'OKP',
+    identifier: '300506032b6570',
+    derBytes: 128,
+    numberBytes: 32,
+    steps: 30_000
+  },
   'P-256': {
     kty: 'EC',
     identifier: '301306072a8648ce3d020106082a8648ce3d030107',
@@ -79,7 +92,10 @@ export function importKey(request: CryptoRequest, spend: Spend): Value {
       throw new Error('it is of another kind')
     if (curve !== 'RSA') return { jwk, details: name === 'ECDSA' ? { namedCurve: curve } : {} }
     const publicExponent = new Uint8Array(Buffer.from(String(jwk.e), 'base64url'))
-    return { jwk, details: { modulusLength: key.asymmetricKeyDetails?.modulusLength ?? 0, publicExponent } }
+    return {
+      jwk,
+      details: { modulusLength: key.asymmetricKeyDetails?.modulusLength ?? 0, publicExponent }
+    }
   } catch (error) {
     if (error instanceof WebAssembly.RuntimeError || error instanceof DOMException) throw error
     throw new DOMException(
@@ -96,7 +112,10 @@ export function exportKey(request: CryptoRequest, spend: Spend): Uint8Array {
   if (format === (key.type === 'public' ? 'spki' : 'pkcs8'))
     return key.export({ format: 'der', type: format })
   if (format !== 'raw' || key.type !== 'public' || jwk.kty === 'RSA')
-    throw new DOMException(`this ${key.type} key has no format ${format.slice(0, 16)}`, 'InvalidAccessError')
+    throw new DOMException(
+      `this ${key.type} key has no format ${format.slice(0, 16)}`,
+      'InvalidAccessError'
+    )
   const point = [jwk.x, jwk.y].flatMap((part) =>
     typeof part === 'string' ? Buffer.from(part, 'base64url') : []
   )
@@ -139,7 +158,10 @@ function schemeOf(request: CryptoRequest, spend: Spend) {
     name === 'RSA-PSS'
       ? { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: request.count('saltLength') }
       : {}
-  return [name === 'Ed25519' ? null : request.hash(), { key, dsaEncoding: 'ieee-p1363', ...padding }] as const
+  return [
+    name === 'Ed25519' ? null : request.hash(),
+    { key, dsaEncoding: 'ieee-p1363', ...padding }
+  ] as const
 }
 
 function keyOf(jwk: PlainObject, spend: Spend): KeyObject {
@@ -152,7 +174,11 @@ function checked(jwk: PlainObject): Family {
   const curve = jwk.kty === 'RSA' ? 'RSA' : String(jwk.crv)
   const family = Object.hasOwn(FAMILIES, curve) ? FAMILIES[curve] : undefined
   if (family === undefined || family.kty !== jwk.kty) throw new Error('its kty or crv is unknown')
-  if (NUMBERS.some((part) => bytesIn(jwk[part]) > (part === 'e' ? EXPONENT_BYTES : family.numberBytes)))
+  if (
+    NUMBERS.some(
+      (part) => bytesIn(jwk[part]) > (part === 'e' ? EXPONENT_BYTES : family.numberBytes)
+    )
+  )
     throw new Error('it is too large')
   return family
 }
@@ -166,7 +192,11 @@ function familyOf(curve: string): Family {
   throw new DOMException('ECDSA needs the namedCurve P-256, P-384 or P-521', 'NotSupportedError')
 }
 
-function decode(format: string, bytes: Uint8Array, { kty, identifier, derBytes }: Family): KeyObject {
+function decode(
+  format: string,
+  bytes: Uint8Array,
+  { kty, identifier, derBytes }: Family
+): KeyObject {
   if (bytes.length > derBytes) throw new Error('it is too large')
   const der = Buffer.from(bytes)
   if (format === 'raw' && kty !== 'RSA') {

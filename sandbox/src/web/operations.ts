@@ -59,7 +59,9 @@ export function operate([name, ...operands]: readonly Value[], services: Service
       return orNull(() => btoa(text))
     case 'toBase64': {
       const alphabet = second === true ? 'base64url' : 'base64'
-      return first instanceof Uint8Array ? first.toBase64({ alphabet, omitPadding: third === true }) : null
+      return first instanceof Uint8Array
+        ? first.toBase64({ alphabet, omitPadding: third === true })
+        : null
     }
     case 'toHex':
       return first instanceof Uint8Array ? first.toHex() : null
@@ -81,7 +83,9 @@ export function operate([name, ...operands]: readonly Value[], services: Service
       return [read, bytes.subarray(0, written)]
     }
     case 'encoding':
-      return orNull(() => ENCODINGS.find((known) => known === new TextDecoder(text).encoding) ?? null)
+      return orNull(
+        () => ENCODINGS.find((known) => known === new TextDecoder(text).encoding) ?? null
+      )
     case 'decode':
       return first instanceof Uint8Array
         ? orNull(() => decode(first, second === 'utf-8', third === true, fourth === true))
@@ -108,7 +112,10 @@ export function operate([name, ...operands]: readonly Value[], services: Service
     case 'writeQuery': {
       const pairs = Array.isArray(first) ? first.filter(isPair) : []
       spend(
-        pairs.reduce((sum, [key, value]) => sum + PAIR_STEPS + URL_STEPS * (key.length + value.length), 0)
+        pairs.reduce(
+          (sum, [key, value]) => sum + PAIR_STEPS + URL_STEPS * (key.length + value.length),
+          0
+        )
       )
       return new URLSearchParams(pairs).toString()
     }

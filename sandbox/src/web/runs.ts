@@ -28,7 +28,12 @@ export function operateForRun(
     }
     case 'continue':
       if (!Number.isSafeInteger(second) || typeof third !== 'number') return null
-      return services.takeTurn({ seed: text, time: second as number, rules: third, pause: pauseIn(fourth) })
+      return services.takeTurn({
+        seed: text,
+        time: second as number,
+        rules: third,
+        pause: pauseIn(fourth)
+      })
     case 'cleanup':
       return services.inCleanup(typeof first === 'boolean' ? first : undefined)
     case 'begin':
@@ -45,9 +50,13 @@ export function operateForRun(
 }
 
 function pauseIn(value: Value | undefined): Pause | undefined {
-  const { seed, random, draws, steps } = isPlainObject(value) ? value : ({} as Record<string, Value>)
+  const { seed, random, draws, steps } = isPlainObject(value)
+    ? value
+    : ({} as Record<string, Value>)
   if (typeof seed !== 'string' || typeof random !== 'bigint') return undefined
-  return typeof draws === 'number' && typeof steps === 'number' ? { seed, random, draws, steps } : undefined
+  return typeof draws === 'number' && typeof steps === 'number'
+    ? { seed, random, draws, steps }
+    : undefined
 }
 
 function unlessInvalid(parse: () => Value): Value {
@@ -68,11 +77,16 @@ function digestOf(value: Value): { digest: string; hasStack: boolean } {
   const text = JSON.stringify(value, function (this: Record<string, unknown>, key, part: unknown) {
     const own = this[key]
     if (own instanceof Uint8Array) {
-      hasStack ||= FRAME.test(Buffer.from(own.buffer, own.byteOffset, own.length).toString('latin1'))
+      hasStack ||= FRAME.test(
+        Buffer.from(own.buffer, own.byteOffset, own.length).toString('latin1')
+      )
       return { $bytes: hash('sha256', own, 'base64') }
     }
     if (own instanceof Map || own instanceof Set) return { $items: [...own] }
     return typeof own === 'bigint' ? { $bigint: own.toString(16) } : part
   })
-  return { digest: hash('sha256', text, 'base64url').slice(0, 16), hasStack: hasStack || FRAME.test(text) }
+  return {
+    digest: hash('sha256', text, 'base64url').slice(0, 16),
+    hasStack: hasStack || FRAME.test(text)
+  }
 }

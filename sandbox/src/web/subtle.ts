@@ -26,7 +26,11 @@ export function subtle([operation, fields]: readonly Value[], { spend }: Service
   return { value: value instanceof Uint8Array ? new Uint8Array(value) : value }
 }
 
-function compute(operation: Value | undefined, request: CryptoRequest, spend: Services['spend']): Value {
+function compute(
+  operation: Value | undefined,
+  request: CryptoRequest,
+  spend: Services['spend']
+): Value {
   switch (operation) {
     case 'digest':
       return hash(request.hash(), request.bytes('data'), 'buffer')
@@ -39,7 +43,8 @@ function compute(operation: Value | undefined, request: CryptoRequest, spend: Se
     }
     case 'equal': {
       const [a, b] = [request.bytes('data'), request.bytes('signature')]
-      if (a.length !== b.length) throw new TypeError('timingSafeEqual() needs buffers of the same length')
+      if (a.length !== b.length)
+        throw new TypeError('timingSafeEqual() needs buffers of the same length')
       return timingSafeEqual(a, b)
     }
     case 'import':
@@ -61,7 +66,9 @@ function compute(operation: Value | undefined, request: CryptoRequest, spend: Se
 }
 
 function hmac(request: CryptoRequest): Uint8Array {
-  return createHmac(request.hash(), request.bytes('material')).update(request.bytes('data')).digest()
+  return createHmac(request.hash(), request.bytes('material'))
+    .update(request.bytes('data'))
+    .digest()
 }
 
 function derive(request: CryptoRequest, spend: Services['spend']): Uint8Array {
@@ -86,10 +93,14 @@ function cipher(operation: 'encrypt' | 'decrypt', request: CryptoRequest): Uint8
   const name = `aes-${8 * key.length}-gcm` as 'aes-256-gcm'
   const authTagLength = request.count('tagLength') / 8
   if (operation === 'encrypt') {
-    const running = createCipheriv(name, key, iv, { authTagLength }).setAAD(request.bytes('additionalData'))
+    const running = createCipheriv(name, key, iv, { authTagLength }).setAAD(
+      request.bytes('additionalData')
+    )
     return Buffer.concat([running.update(data), running.final(), running.getAuthTag()])
   }
-  const running = createDecipheriv(name, key, iv, { authTagLength }).setAAD(request.bytes('additionalData'))
+  const running = createDecipheriv(name, key, iv, { authTagLength }).setAAD(
+    request.bytes('additionalData')
+  )
   running.setAuthTag(data.subarray(-authTagLength))
   return Buffer.concat([running.update(data.subarray(0, -authTagLength)), running.final()])
 }

@@ -20,7 +20,10 @@ export interface Step extends Partial<Invocation> {
 }
 
 /** A module's source, as it stands. `\`` and `\${` are what they say; `${…}` is filled in here. */
-export function module(strings: TemplateStringsArray, ...parts: readonly (string | number)[]): string {
+export function module(
+  strings: TemplateStringsArray,
+  ...parts: readonly (string | number)[]
+): string {
   return String.raw(strings, ...parts)
     .replaceAll('\\`', '`')
     .replaceAll('\\${', '${')

@@ -26,7 +26,9 @@ for (const [index, { group, name, attack }] of attacks.entries()) {
     assert.equal(findings.length, Object.keys(attack.cases).length)
     outcomes.push(...findings.flatMap((finding) => finding.outcomes))
     assert.deepEqual(
-      findings.flatMap(({ name: variant, problems }) => problems.map((problem) => `${variant}: ${problem}`)),
+      findings.flatMap(({ name: variant, problems }) =>
+        problems.map((problem) => `${variant}: ${problem}`)
+      ),
       []
     )
   })

@@ -12,7 +12,9 @@ export interface Entry {
 
 /** In the order of groups and names, which is the same on every machine. */
 export async function readAttacks(): Promise<Entry[]> {
-  const paths = globSync('*/*.ts', { cwd: import.meta.dirname }).map((path) => path.replaceAll('\\', '/'))
+  const paths = globSync('*/*.ts', { cwd: import.meta.dirname }).map((path) =>
+    path.replaceAll('\\', '/')
+  )
   return Promise.all(
     paths.sort().map(async (path) => {
       const { attack } = (await import(pathToFileURL(join(import.meta.dirname, path)).href)) as {

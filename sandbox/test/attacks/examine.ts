@@ -5,7 +5,13 @@
 // - what it used is within the limits, and each run used the same and answered the same;
 // - the next invocation of another object answers byte for byte what it answers in a fresh sandbox;
 // - and after that invocation the linear memory is byte for byte what it was when no attack had run before it.
-import { createSandbox, type EventType, type Limits, type Outcome, type Sandbox } from '../../src/index.ts'
+import {
+  createSandbox,
+  type EventType,
+  type Limits,
+  type Outcome,
+  type Sandbox
+} from '../../src/index.ts'
 import { DEFAULT_LIMITS, SANDBOX_LIMITS } from '../../src/limits.ts'
 import { comparable, event } from '../support.ts'
 import { type Attack, invocationOf, module, type Step, stepsOf } from './attack.ts'
@@ -82,17 +88,23 @@ export class Examiner {
    */
   async disturbed(last: Outcome | undefined): Promise<string[]> {
     const problems: string[] = []
-    if (last?.ok === true && !same(this.local.memory, this.#pristine, NOBODYS_BYTES, CONSTANT_BYTES))
+    if (
+      last?.ok === true &&
+      !same(this.local.memory, this.#pristine, NOBODYS_BYTES, CONSTANT_BYTES)
+    )
       problems.push('changed a constant')
-    if ((await testify(this.local)) !== this.#testimony) problems.push('the next invocation is disturbed')
-    if (!same(this.local.memory, this.#pristine)) problems.push('the linear memory is not as it was')
+    if ((await testify(this.local)) !== this.#testimony)
+      problems.push('the next invocation is disturbed')
+    if (!same(this.local.memory, this.#pristine))
+      problems.push('the linear memory is not as it was')
     return problems
   }
 
   async #case(name: string, steps: readonly Step[], attack: Attack): Promise<Finding> {
     const problems: string[] = []
     const first = await runAll(this.#sandbox, steps)
-    if ((await testify(this.#sandbox)) !== this.#testimony) problems.push('the next invocation is disturbed')
+    if ((await testify(this.#sandbox)) !== this.#testimony)
+      problems.push('the next invocation is disturbed')
     const again = await runAll(this.#sandbox, steps)
     const elsewhere = await runAll(this.local, steps)
     problems.push(...(await this.disturbed(elsewhere.at(-1))))
@@ -165,11 +177,18 @@ function judge(outcome: Outcome, step: Step, { stoppedBy }: Attack): string[] {
     if (expected !== undefined && found !== text(expected))
       problems.push(`its ${figure} is ${found}, not ${text(expected)}`)
   }
-  return [...problems, ...beyondLimits(outcome, { ...DEFAULT_LIMITS, ...step.limits }, step.event?.type)]
+  return [
+    ...problems,
+    ...beyondLimits(outcome, { ...DEFAULT_LIMITS, ...step.limits }, step.event?.type)
+  ]
 }
 
 /** What an outcome used beyond the limits. */
-export function beyondLimits(outcome: Outcome, limits: Limits, event: EventType | undefined): string[] {
+export function beyondLimits(
+  outcome: Outcome,
+  limits: Limits,
+  event: EventType | undefined
+): string[] {
   const { instructions, steps, memory } = outcome.usage
   // What failed before any handler ran tells what its loading took.
   const load = event === 'load' || (!outcome.ok && outcome.error.handler === undefined)

@@ -48,5 +48,13 @@ export const BYTES = Uint8Array.of(1, 2)
 export const NAMES: Value = JSON.parse(
   '{"__proto__":1,"":2,"0":3,"01":4,"4294967296":5,"-1":6,"then":7,"constructor":8}'
 )
-export const NUMBERS: Value = [0, 5e-324, -1.7976931348623157e308, 2 ** 53, -(2 ** 31), 2 ** 32, 0.1]
+export const NUMBERS: Value = [
+  0,
+  5e-324,
+  -1.7976931348623157e308,
+  2 ** 53,
+  -(2 ** 31),
+  2 ** 32,
+  0.1
+]
 export const BIGINTS: Value = [0n, -1n, 2n ** 8191n - 1n, -(2n ** 8191n), 2n ** 63n, 255n, -128n]

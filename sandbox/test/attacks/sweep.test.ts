@@ -10,7 +10,12 @@ const { functions } = await thread.world()
 
 test('the world is as large as it should be', () => {
   assert.ok(functions.length > 500, `${functions.length} functions`)
-  for (const name of ['eval', 'comet.remaining', 'Array.prototype.sort', '%arrayIterator%.__proto__.next']) {
+  for (const name of [
+    'eval',
+    'comet.remaining',
+    'Array.prototype.sort',
+    '%arrayIterator%.__proto__.next'
+  ]) {
     assert.ok(functions.includes(name), name)
   }
 })

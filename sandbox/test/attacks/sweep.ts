@@ -138,7 +138,11 @@ const TYPED = [
 ]
 
 /** Makes calls, each an invocation of its own, and tells what is wrong. */
-export async function sweep(examiner: Examiner, { things }: World, calls: Iterable<Call>): Promise<string[]> {
+export async function sweep(
+  examiner: Examiner,
+  { things }: World,
+  calls: Iterable<Call>
+): Promise<string[]> {
   const problems: string[] = []
   let last: Outcome | undefined
   for (const call of calls) {
@@ -146,7 +150,8 @@ export async function sweep(examiner: Examiner, { things }: World, calls: Iterab
     const outcome = await ask(examiner, call)
     const code = codeOf(outcome)
     if (!TYPED.includes(code)) problems.push(`${how}: ${comparable(outcome)}`)
-    for (const beyond of beyondLimits(outcome, DEFAULT_LIMITS, 'get')) problems.push(`${how}: ${beyond}`)
+    for (const beyond of beyondLimits(outcome, DEFAULT_LIMITS, 'get'))
+      problems.push(`${how}: ${beyond}`)
     const again = await ask(examiner, call)
     last = again
     if (unnamed(again) !== unnamed(outcome))
@@ -174,7 +179,8 @@ export function* allCalls(which: number, things: number): Generator<Call> {
   for (let first = 0; first < things; first++) {
     for (let second = 0; second < things; second++) {
       const third = (first * 7 + second * 3) % things
-      for (const construct of [false, true]) yield { which, things: [first, second, third], construct }
+      for (const construct of [false, true])
+        yield { which, things: [first, second, third], construct }
     }
   }
 }

@@ -14,7 +14,19 @@ import { anyMutations, type Mutation, mutateUnits } from './mutations.ts'
 const { value: anyValue } = fc.letrec<{ value: Value }>((tie) => ({
   value: fc.oneof(
     { depthSize: 'small' },
-    fc.constantFrom<Value>(null, true, 0, -1, 2 ** 40, 0.5, '', 'x', '€', 2n ** 70n, Uint8Array.of(1, 2)),
+    fc.constantFrom<Value>(
+      null,
+      true,
+      0,
+      -1,
+      2 ** 40,
+      0.5,
+      '',
+      'x',
+      '€',
+      2n ** 70n,
+      Uint8Array.of(1, 2)
+    ),
     fc.array(tie('value'), { maxLength: 4 }),
     fc
       .dictionary(fc.constantFrom('a', 'b', '€', '0', '7'), tie('value'), { maxKeys: 3 })
@@ -65,7 +77,9 @@ export function checkBinary(binary: Uint8Array, mutations: readonly Mutation[]):
   for (const { at, kind, with: drawn } of mutations) {
     const place = Math.floor(at * bytes.length)
     if (kind === 'remove')
-      return refused('rewriting', RewriteError, () => runUnsliced(rewrite(binary.slice(0, place), LAYOUT)))
+      return refused('rewriting', RewriteError, () =>
+        runUnsliced(rewrite(binary.slice(0, place), LAYOUT))
+      )
     bytes[place] = drawn & 255
   }
   return refused('rewriting', RewriteError, () => runUnsliced(rewrite(bytes, LAYOUT)))
@@ -74,12 +88,17 @@ export function checkBinary(binary: Uint8Array, mutations: readonly Mutation[]):
 /** Milliseconds; all of these take far less than one. */
 const MOST_MS = 2000
 
-function refused(doing: string, Refusal: new (...parts: never[]) => Error, act: () => unknown): string[] {
+function refused(
+  doing: string,
+  Refusal: new (...parts: never[]) => Error,
+  act: () => unknown
+): string[] {
   const started = performance.now()
   try {
     act()
   } catch (error) {
-    if (!(error instanceof Refusal)) return [`${doing} failed with ${(error as Error)?.stack ?? error}`]
+    if (!(error instanceof Refusal))
+      return [`${doing} failed with ${(error as Error)?.stack ?? error}`]
   }
   const ms = performance.now() - started
   return ms > MOST_MS ? [`${doing} took ${ms} ms`] : []

@@ -116,10 +116,16 @@ async function kindsOf(invariants: Invariants): Promise<Kind[]> {
       cases: fc
         .tuple(anySource, anyMutations)
         .map(([source, mutations]) =>
-          module(mutateUnits([...source], mutations, (drawn) => String.fromCharCode(drawn)).join(''))
+          module(
+            mutateUnits([...source], mutations, (drawn) => String.fromCharCode(drawn)).join('')
+          )
         )
     },
-    { name: 'messages', runs: 300, cases: anyMessage.map((bytes) => ({ check: () => checkMessage(bytes) })) },
+    {
+      name: 'messages',
+      runs: 300,
+      cases: anyMessage.map((bytes) => ({ check: () => checkMessage(bytes) }))
+    },
     {
       name: 'binaries',
       runs: 1,

@@ -66,7 +66,11 @@ export class Invariants {
       problems.push(...(await departures(this.#examiner.local, invocation)))
       last = await this.#same({ ...invocation, limits: SMALL }, problems)
       if (mayBeRaised(outcome, code)) {
-        const raised = await this.#run(this.#examiner.local, { ...invocation, limits: RAISED }, problems)
+        const raised = await this.#run(
+          this.#examiner.local,
+          { ...invocation, limits: RAISED },
+          problems
+        )
         last = raised
         if (comparable(raised) !== comparable(outcome))
           problems.push(differs('raised limits', outcome, raised))
@@ -84,7 +88,8 @@ export class Invariants {
     const { time } = invocation.event
     const other = { ...invocation.event, time: time + 86_399_999, seed: 'another seed' }
     const again = await this.#run(this.#examiner.local, { ...invocation, event: other }, problems)
-    if (comparable(again) !== comparable(outcome)) problems.push(differs('another time', outcome, again))
+    if (comparable(again) !== comparable(outcome))
+      problems.push(differs('another time', outcome, again))
   }
 
   // Cold, warm, with its state kept, and in a machine that keeps nothing.
@@ -94,7 +99,8 @@ export class Invariants {
     let min = first.usage.microseconds
     for (const [index, sandbox] of others.entries()) {
       const other = await this.#run(sandbox, invocation, problems)
-      if (comparable(other) !== comparable(first)) problems.push(differs(`run ${index + 2}`, first, other))
+      if (comparable(other) !== comparable(first))
+        problems.push(differs(`run ${index + 2}`, first, other))
       if (index === 0) min = Math.min(min, other.usage.microseconds)
     }
     this.#time(min / 1000, invocation.code, problems)
@@ -121,7 +127,9 @@ export class Invariants {
 
 const EVENTS: Omit<Invocation, 'code'>[] = [
   {
-    event: event('get', { caller: { id: 'alice', payload: { a: [1, 'x', 2n], b: Uint8Array.of(1, 2, 3) } } }),
+    event: event('get', {
+      caller: { id: 'alice', payload: { a: [1, 'x', 2n], b: Uint8Array.of(1, 2, 3) } }
+    }),
     state: { n: 1, a: [1, 'two', null], b: Uint8Array.of(7), o: { deep: { er: [0.5] } } },
     local: { seen: 3 }
   },

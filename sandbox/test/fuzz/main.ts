@@ -42,7 +42,8 @@ async function fuzz(minutes: number, firstSeed: number): Promise<void> {
       show(seed, progress)
     }
     if (!over) continue
-    if (progress.slowest.ms > BAR_MS) console.log(`\nthe slowest:\n${progress.slowest.code.slice(0, 3000)}`)
+    if (progress.slowest.ms > BAR_MS)
+      console.log(`\nthe slowest:\n${progress.slowest.code.slice(0, 3000)}`)
     console.log(
       kinds.size === 0
         ? '\nnothing was found'

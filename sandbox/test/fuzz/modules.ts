@@ -2,9 +2,35 @@
 // with odd arguments. What is drawn is nearly always valid syntax, often nonsense, and sometimes endless.
 import * as fc from 'fast-check'
 
-const NAMES = ['a', 'b', 'c', 'f', 'g', 'o', 'p', 'x', 'this', 'local', 'caller', 'arguments', 'globalThis']
+const NAMES = [
+  'a',
+  'b',
+  'c',
+  'f',
+  'g',
+  'o',
+  'p',
+  'x',
+  'this',
+  'local',
+  'caller',
+  'arguments',
+  'globalThis'
+]
 const PROPERTIES = [
-  ...['a', 'b', 'x', 'n', 'length', 'then', 'toString', 'valueOf', 'constructor', 'prototype', '__proto__'],
+  ...[
+    'a',
+    'b',
+    'x',
+    'n',
+    'length',
+    'then',
+    'toString',
+    'valueOf',
+    'constructor',
+    'prototype',
+    '__proto__'
+  ],
   ...[
     'message',
     'stack',
@@ -259,131 +285,147 @@ const text = fc
   )
   .map((value) => JSON.stringify(value))
 
-const { expression, statements } = fc.letrec<{ expression: string; statement: string; statements: string }>(
-  (tie) => {
-    const expression = tie('expression')
-    const statements = tie('statements')
-    const list = fc.array(expression, { maxLength: 3 }).map((items) => items.join(', '))
-    const key = fc.oneof(
-      one(...PROPERTIES),
-      text.map((value) => `[${value}]`),
-      expression.map((value) => `[${value}]`)
-    )
-    const body = statements.map((inner) => `{ ${inner} }`)
-    const fn = fc.oneof(
+const { expression, statements } = fc.letrec<{
+  expression: string
+  statement: string
+  statements: string
+}>((tie) => {
+  const expression = tie('expression')
+  const statements = tie('statements')
+  const list = fc.array(expression, { maxLength: 3 }).map((items) => items.join(', '))
+  const key = fc.oneof(
+    one(...PROPERTIES),
+    text.map((value) => `[${value}]`),
+    expression.map((value) => `[${value}]`)
+  )
+  const body = statements.map((inner) => `{ ${inner} }`)
+  const fn = fc.oneof(
+    fc
+      .tuple(
+        one('(a, b) =>', 'async (a) =>', '(...a) =>', '({ a, ...b } = {}) =>', '(a = x) =>'),
+        body
+      )
+      .map((parts) => `(${parts.join(' ')})`),
+    fc
+      .tuple(
+        one(
+          'function f (a, b)',
+          'function * g (a)',
+          'async function f (a)',
+          'async function * g ()'
+        ),
+        body
+      )
+      .map((parts) => `(${parts.join(' ')})`),
+    fc
+      .tuple(name, expression, body)
+      .map(
+        ([field, value, inner]) =>
+          `(class ${field} { #${field} = ${value}; static ${field} = 1; get x () ${inner} m () { return this.#${field} } })`
+      )
+  )
+  return {
+    expression: fc.oneof(
+      { depthSize: 'small', withCrossShrink: true },
+      one(...NAMES),
+      one(...NUMBERS),
+      text,
+      one(
+        'null',
+        'undefined',
+        '[]',
+        '{}',
+        '1n',
+        '3n ** 99n',
+        'Symbol.iterator',
+        'new.target',
+        'super.x',
+        'import.meta',
+        '...x',
+        '[,1]'
+      )
+        .filter((value) => !value.startsWith('super') && !value.startsWith('...'))
+        .map((value) => (value === '{}' ? '({})' : value)),
+      one(...PATTERNS),
+      one(...BUILT_INS, ...MAKERS),
+      fn,
+      fn,
+      fc.tuple(one(...BUILT_INS), list).map(([target, operands]) => `${target}(${operands})`),
+      fc.tuple(one(...MAKERS), list).map(([target, operands]) => `new ${target}(${operands})`),
       fc
-        .tuple(one('(a, b) =>', 'async (a) =>', '(...a) =>', '({ a, ...b } = {}) =>', '(a = x) =>'), body)
-        .map((parts) => `(${parts.join(' ')})`),
+        .tuple(expression, one(...METHODS), list)
+        .map(([self, method, operands]) => `(${self})?.${method}?.(${operands})`),
       fc
-        .tuple(
-          one('function f (a, b)', 'function * g (a)', 'async function f (a)', 'async function * g ()'),
-          body
-        )
-        .map((parts) => `(${parts.join(' ')})`),
+        .tuple(one(...MAKERS), one(...METHODS), list)
+        .map(([maker, method, operands]) => `${maker}.prototype.${method}?.call(${operands})`),
       fc
-        .tuple(name, expression, body)
+        .tuple(expression, one(...OPERATORS), expression)
+        .map(([a, operator, b]) => `((${a}) ${operator} (${b}))`),
+      fc.tuple(expression, one(...PROPERTIES)).map(([self, property]) => `(${self}).${property}`),
+      fc.tuple(expression, expression).map(([self, index]) => `(${self})[${index}]`),
+      fc
+        .tuple(name, one('=', '+=', '??=', '**='), expression)
+        .map(([target, by, value]) => `(${target} ${by} ${value})`),
+      fc
+        .tuple(one('this', 'local', 'x', 'a'), one(...PROPERTIES), expression)
+        .map(([target, property, value]) => `(${target}.${property} = ${value})`),
+      fc
+        .array(fc.tuple(key, expression), { maxLength: 3 })
+        .map((parts) => `({ ${parts.map((part) => part.join(': ')).join(', ')} })`),
+      fc
+        .tuple(one(...PROPERTIES), body)
+        .map(([property, inner]) => `({ get ${property} () ${inner} })`),
+      list.map((items) => `[${items}]`),
+      fc
+        .tuple(expression, one(...TRAPS), fn)
+        .map(([target, trap, handler]) => `new Proxy(Object(${target}), { ${trap}: ${handler} })`),
+      fc.tuple(expression, expression, expression).map(([a, b, c]) => `(${a} ? ${b} : ${c})`),
+      fc.tuple(expression, list).map(([target, operands]) => `(${target})?.(${operands})`),
+      fc.tuple(text, fc.nat(30_000)).map(([value, count]) => `${value}.repeat(${count})`),
+      fc.tuple(expression, fc.nat(5000)).map(([value, count]) => `Array(${count}).fill(${value})`),
+      expression.map((value) => `\`x\${${value}}y\``),
+      statements.map((inner) => `eval(${JSON.stringify(inner)})`),
+      one(...PROPERTIES).map((property) => `({ length: 2 ** 53 - 1, ${property}: 1 })`)
+    ),
+    statement: fc.oneof(
+      { depthSize: 'small', withCrossShrink: true },
+      expression.map((value) => `${value};`),
+      expression.map((value) => `${value};`),
+      fc.tuple(name, expression).map(([variable, value]) => `${variable} = ${value};`),
+      fc
+        .tuple(expression, body, body)
+        .map(([test, then, otherwise]) => `if (${test}) ${then} else ${otherwise}`),
+      fc
+        .tuple(fc.nat(200), body)
+        .map(([count, inner]) => `for (let i = 0; i < ${count}; i++) ${inner}`),
+      fc.tuple(expression, body).map(([values, inner]) => `for (const v of ${values}) ${inner}`),
+      fc.tuple(expression, body).map(([object, inner]) => `for (const k in ${object}) ${inner}`),
+      fc.tuple(expression, body).map(([test, inner]) => `while (${test}) ${inner}`),
+      fc
+        .tuple(body, body, body)
+        .map(([inner, caught, last]) => `try ${inner} catch (e) ${caught} finally ${last}`),
+      fc
+        .tuple(expression, expression, body)
         .map(
-          ([field, value, inner]) =>
-            `(class ${field} { #${field} = ${value}; static ${field} = 1; get x () ${inner} m () { return this.#${field} } })`
-        )
-    )
-    return {
-      expression: fc.oneof(
-        { depthSize: 'small', withCrossShrink: true },
-        one(...NAMES),
-        one(...NUMBERS),
-        text,
-        one(
-          'null',
-          'undefined',
-          '[]',
-          '{}',
-          '1n',
-          '3n ** 99n',
-          'Symbol.iterator',
-          'new.target',
-          'super.x',
-          'import.meta',
-          '...x',
-          '[,1]'
-        )
-          .filter((value) => !value.startsWith('super') && !value.startsWith('...'))
-          .map((value) => (value === '{}' ? '({})' : value)),
-        one(...PATTERNS),
-        one(...BUILT_INS, ...MAKERS),
-        fn,
-        fn,
-        fc.tuple(one(...BUILT_INS), list).map(([target, operands]) => `${target}(${operands})`),
-        fc.tuple(one(...MAKERS), list).map(([target, operands]) => `new ${target}(${operands})`),
-        fc
-          .tuple(expression, one(...METHODS), list)
-          .map(([self, method, operands]) => `(${self})?.${method}?.(${operands})`),
-        fc
-          .tuple(one(...MAKERS), one(...METHODS), list)
-          .map(([maker, method, operands]) => `${maker}.prototype.${method}?.call(${operands})`),
-        fc
-          .tuple(expression, one(...OPERATORS), expression)
-          .map(([a, operator, b]) => `((${a}) ${operator} (${b}))`),
-        fc.tuple(expression, one(...PROPERTIES)).map(([self, property]) => `(${self}).${property}`),
-        fc.tuple(expression, expression).map(([self, index]) => `(${self})[${index}]`),
-        fc
-          .tuple(name, one('=', '+=', '??=', '**='), expression)
-          .map(([target, by, value]) => `(${target} ${by} ${value})`),
-        fc
-          .tuple(one('this', 'local', 'x', 'a'), one(...PROPERTIES), expression)
-          .map(([target, property, value]) => `(${target}.${property} = ${value})`),
-        fc
-          .array(fc.tuple(key, expression), { maxLength: 3 })
-          .map((parts) => `({ ${parts.map((part) => part.join(': ')).join(', ')} })`),
-        fc.tuple(one(...PROPERTIES), body).map(([property, inner]) => `({ get ${property} () ${inner} })`),
-        list.map((items) => `[${items}]`),
-        fc
-          .tuple(expression, one(...TRAPS), fn)
-          .map(([target, trap, handler]) => `new Proxy(Object(${target}), { ${trap}: ${handler} })`),
-        fc.tuple(expression, expression, expression).map(([a, b, c]) => `(${a} ? ${b} : ${c})`),
-        fc.tuple(expression, list).map(([target, operands]) => `(${target})?.(${operands})`),
-        fc.tuple(text, fc.nat(30_000)).map(([value, count]) => `${value}.repeat(${count})`),
-        fc.tuple(expression, fc.nat(5000)).map(([value, count]) => `Array(${count}).fill(${value})`),
-        expression.map((value) => `\`x\${${value}}y\``),
-        statements.map((inner) => `eval(${JSON.stringify(inner)})`),
-        one(...PROPERTIES).map((property) => `({ length: 2 ** 53 - 1, ${property}: 1 })`)
-      ),
-      statement: fc.oneof(
-        { depthSize: 'small', withCrossShrink: true },
-        expression.map((value) => `${value};`),
-        expression.map((value) => `${value};`),
-        fc.tuple(name, expression).map(([variable, value]) => `${variable} = ${value};`),
-        fc
-          .tuple(expression, body, body)
-          .map(([test, then, otherwise]) => `if (${test}) ${then} else ${otherwise}`),
-        fc.tuple(fc.nat(200), body).map(([count, inner]) => `for (let i = 0; i < ${count}; i++) ${inner}`),
-        fc.tuple(expression, body).map(([values, inner]) => `for (const v of ${values}) ${inner}`),
-        fc.tuple(expression, body).map(([object, inner]) => `for (const k in ${object}) ${inner}`),
-        fc.tuple(expression, body).map(([test, inner]) => `while (${test}) ${inner}`),
-        fc
-          .tuple(body, body, body)
-          .map(([inner, caught, last]) => `try ${inner} catch (e) ${caught} finally ${last}`),
-        fc
-          .tuple(expression, expression, body)
-          .map(([value, match, inner]) => `switch (${value}) { case ${match}: ${inner} default: break }`),
-        fc
-          .tuple(one(...MAKERS), one(...PROPERTIES, ...METHODS), expression)
-          .map(([maker, property, value]) => `${maker}.prototype.${property} = ${value};`),
-        expression.map((value) => `throw ${value};`),
-        expression.map((value) => `return ${value};`),
-        one(
-          'debugger;',
-          ';',
-          'a: for (;;) break a;',
-          'var a = f;',
-          'comet.log(x);',
-          'Promise.resolve(1).then(f);'
-        )
-      ),
-      statements: fc.array(tie('statement'), { maxLength: 4 }).map((all) => all.join(' '))
-    }
+          ([value, match, inner]) => `switch (${value}) { case ${match}: ${inner} default: break }`
+        ),
+      fc
+        .tuple(one(...MAKERS), one(...PROPERTIES, ...METHODS), expression)
+        .map(([maker, property, value]) => `${maker}.prototype.${property} = ${value};`),
+      expression.map((value) => `throw ${value};`),
+      expression.map((value) => `return ${value};`),
+      one(
+        'debugger;',
+        ';',
+        'a: for (;;) break a;',
+        'var a = f;',
+        'comet.log(x);',
+        'Promise.resolve(1).then(f);'
+      )
+    ),
+    statements: fc.array(tie('statement'), { maxLength: 4 }).map((all) => all.join(' '))
   }
-)
+})
 
 const HANDLERS = [
   'onGet (caller)',
@@ -404,7 +446,9 @@ export const anyModule: fc.Arbitrary<string> = fc
       { weight: 3, arbitrary: fc.constant('') },
       {
         weight: 1,
-        arbitrary: statements.map((inner) => `{ const f0 = () => { ${inner} }; try { f0() } catch {} }`)
+        arbitrary: statements.map(
+          (inner) => `{ const f0 = () => { ${inner} }; try { f0() } catch {} }`
+        )
       }
     ),
     data: fc.array(fc.tuple(one(...PROPERTIES), expression), { maxLength: 2 }),

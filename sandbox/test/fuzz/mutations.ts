@@ -122,7 +122,11 @@ function change<T>(items: T[], { kind, at, to }: Mutation, inserted: T, times: n
       items.splice(here, few)
       break
     case 'repeat':
-      items.splice(here, 0, ...Array.from({ length: times }, () => items.slice(here, here + few)).flat())
+      items.splice(
+        here,
+        0,
+        ...Array.from({ length: times }, () => items.slice(here, here + few)).flat()
+      )
       break
     case 'insert':
       items.splice(here, 0, inserted)

@@ -330,7 +330,10 @@ export const ARRAYS: Programs = {
   },
   'a thousand numbers sorted three ways': () => {
     let s = 12345
-    const a = Array.from({ length: 1000 }, () => ((s = (s * 1103515245 + 12345) % 2147483648) % 1000) - 500)
+    const a = Array.from(
+      { length: 1000 },
+      () => ((s = (s * 1103515245 + 12345) % 2147483648) % 1000) - 500
+    )
     const hash = (x) => x.reduce((h, v) => (h * 31 + v) | 0, 7)
     const byText = a.toSorted(),
       up = a.toSorted((x, y) => x - y),
@@ -416,7 +419,8 @@ export const ARRAYS: Programs = {
   },
   matrices: () => {
     const n = 8
-    const make = (f) => Array.from({ length: n }, (_, i) => Array.from({ length: n }, (_, j) => f(i, j)))
+    const make = (f) =>
+      Array.from({ length: n }, (_, i) => Array.from({ length: n }, (_, j) => f(i, j)))
     const times = (a, b) => make((i, j) => a[i].reduce((s, x, k) => s + x * b[k][j], 0))
     const a = make((i, j) => (i * j + 1) % 5),
       b = make((i, j) => (i === j ? 2 : i > j ? -1 : 0))
@@ -425,7 +429,8 @@ export const ARRAYS: Programs = {
       m.length === 1
         ? m[0][0]
         : m[0].reduce(
-            (s, x, j) => s + (j % 2 ? -x : x) * (x ? det(m.slice(1).map((r) => r.toSpliced(j, 1))) : 0),
+            (s, x, j) =>
+              s + (j % 2 ? -x : x) * (x ? det(m.slice(1).map((r) => r.toSpliced(j, 1))) : 0),
             0
           )
     return [

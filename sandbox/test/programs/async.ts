@@ -64,7 +64,11 @@ export const ASYNC: Programs = {
       await Promise.all([later(1, 3), later(e, 1)]).catch((x) => x),
       await Promise.allSettled([later(e, 2), 7, Promise.reject('r')]),
       await Promise.any([later(e, 1), later('slow', 5), later('quick', 2)]),
-      await Promise.any([later(e, 1), later(e, 0)]).catch((x) => [x.name, x.message, x.errors.length]),
+      await Promise.any([later(e, 1), later(e, 0)]).catch((x) => [
+        x.name,
+        x.message,
+        x.errors.length
+      ]),
       await Promise.any([]).catch((x) => x),
       await Promise.race([later('b', 3), later('a', 2), later(e, 4)]),
       await Promise.race([later('b', 3), later(e, 1)]).catch(String),
@@ -491,7 +495,8 @@ export const ASYNC: Programs = {
       else items.push(x)
       log.push(`put ${x}`)
     }
-    const take = () => (items.length ? Promise.resolve(items.shift()) : new Promise((f) => readers.push(f)))
+    const take = () =>
+      items.length ? Promise.resolve(items.shift()) : new Promise((f) => readers.push(f))
     const producer = (async () => {
       for (let i = 0; i < 6; i++) await put(i)
     })()

@@ -142,7 +142,8 @@ export const BIGINTS: Programs = {
         x = y
       }
     }
-    const egcd = (a, b) => (b ? (([g, x, y]) => [g, y, x - (a / b) * y])(egcd(b, a % b)) : [a, 1n, 0n])
+    const egcd = (a, b) =>
+      b ? (([g, x, y]) => [g, y, x - (a / b) * y])(egcd(b, a % b)) : [a, 1n, 0n]
     return [
       pow(3n, 10n ** 20n, 10n ** 9n + 7n),
       probable(2n ** 61n - 1n),

@@ -208,7 +208,12 @@ export const BYTES: Programs = {
       2 in a,
       Reflect.set(a, 5, 1),
       Reflect.defineProperty(a, 5, { value: 1 }),
-      Reflect.defineProperty(a, 0, { value: 9, configurable: true, enumerable: true, writable: true }),
+      Reflect.defineProperty(a, 0, {
+        value: 9,
+        configurable: true,
+        enumerable: true,
+        writable: true
+      }),
       attempt(() => Object.defineProperty(a, 1, { value: 1, writable: false })),
       attempt(() => delete a[0]),
       delete a[9],
@@ -400,13 +405,17 @@ export const BYTES: Programs = {
   'an image filter on bytes': () => {
     const w = 16,
       h = 16
-    const image = Uint8ClampedArray.from({ length: w * h }, (_, i) => ((i % w) * ((i / w) | 0) * 7) & 255)
+    const image = Uint8ClampedArray.from(
+      { length: w * h },
+      (_, i) => ((i % w) * ((i / w) | 0) * 7) & 255
+    )
     const kernel = [1, 2, 1, 2, 4, 2, 1, 2, 1]
     const out = new Uint8ClampedArray(w * h)
     for (let y = 1; y < h - 1; y++)
       for (let x = 1; x < w - 1; x++) {
         let s = 0
-        for (let k = 0; k < 9; k++) s += kernel[k] * image[(y + ((k / 3) | 0) - 1) * w + x + (k % 3) - 1]
+        for (let k = 0; k < 9; k++)
+          s += kernel[k] * image[(y + ((k / 3) | 0) - 1) * w + x + (k % 3) - 1]
         out[y * w + x] = s / 16
       }
     return [out.slice(w * 5, w * 6), out.reduce((a, b) => (a * 31 + b) | 0)]

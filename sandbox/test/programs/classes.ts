@@ -371,7 +371,8 @@ export const CLASSES: Programs = {
       }
     class Duck extends Walks(Swims(Object)) {}
     const chain = []
-    for (let p = Duck; p && p !== Function.prototype; p = Object.getPrototypeOf(p)) chain.push(p.name)
+    for (let p = Duck; p && p !== Function.prototype; p = Object.getPrototypeOf(p))
+      chain.push(p.name)
     Object.setPrototypeOf(Duck.prototype, { moves: () => ['replaced'] })
     return [chain, new Duck().moves()]
   },
@@ -502,7 +503,11 @@ export const CLASSES: Programs = {
         return `(${l.accept(this)} ${op} ${r.accept(this)})`
       }
     }
-    const tree = new Bin('-', new Bin('*', new Num(3), new Num(4)), new Bin('+', new Num(1), new Num(2)))
+    const tree = new Bin(
+      '-',
+      new Bin('*', new Num(3), new Num(4)),
+      new Bin('+', new Num(1), new Num(2))
+    )
     return [tree.accept(evaluate), tree.accept(print)]
   },
   'observable properties by accessors over private state': () => {

@@ -61,7 +61,9 @@ export const CODECS: Programs = {
   },
   'LZ77 there and back': () => {
     const text =
-      'abracadabra abracadabra, the quick abracadabra of the quick brown fox and the brown abacus. '.repeat(6)
+      'abracadabra abracadabra, the quick abracadabra of the quick brown fox and the brown abacus. '.repeat(
+        6
+      )
     const pack = (s) => {
       const out = []
       for (let i = 0; i < s.length;) {
@@ -316,8 +318,11 @@ export const CODECS: Programs = {
     const sent = [...'halley'].map((c) => morse[c]).join(' ')
     const gray = Array.from({ length: 16 }, (_, i) => (i ^ (i >> 1)).toString(2).padStart(4, '0'))
     const luhn = (s) =>
-      [...s].reverse().reduce((t, d, i) => t + (i % 2 ? (d * 2 > 9 ? d * 2 - 9 : d * 2) : +d), 0) % 10 === 0
-    const isbn = (s) => [...s.replace(/-/g, '')].reduce((t, d, i) => t + d * (i % 2 ? 3 : 1), 0) % 10 === 0
+      [...s].reverse().reduce((t, d, i) => t + (i % 2 ? (d * 2 > 9 ? d * 2 - 9 : d * 2) : +d), 0) %
+        10 ===
+      0
+    const isbn = (s) =>
+      [...s.replace(/-/g, '')].reduce((t, d, i) => t + d * (i % 2 ? 3 : 1), 0) % 10 === 0
     return [
       sent,
       sent

@@ -286,7 +286,11 @@ export const COLLECTIONS: Programs = {
     const counter = new Map()
     for (const c of pairs.flat().join('')) counter.set(c, (counter.get(c) ?? 0) + 1)
     const inverted = new Map([...multi].flatMap(([k, vs]) => [...vs].map((v) => [v, k])))
-    return [multi, [...counter].sort((a, b) => b[1] - a[1] || (a[0] < b[0] ? -1 : 1)).slice(0, 5), inverted]
+    return [
+      multi,
+      [...counter].sort((a, b) => b[1] - a[1] || (a[0] < b[0] ? -1 : 1)).slice(0, 5),
+      inverted
+    ]
   },
   'union-find over a grid': () => {
     const n = 12,

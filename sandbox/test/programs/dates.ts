@@ -149,7 +149,13 @@ export const DATES: Programs = {
       .map((y) => {
         const d = new Date(0)
         d.setUTCFullYear(y)
-        return [attempt(() => d.toISOString()), d.toString(), d.toUTCString(), d.getUTCDay(), d.getTime()]
+        return [
+          attempt(() => d.toISOString()),
+          d.toString(),
+          d.toUTCString(),
+          d.getUTCDay(),
+          d.getTime()
+        ]
       })
       .map((r) => r.map(String))
       .concat(attempt(() => new Date(8.64e15).toISOString())),
@@ -157,7 +163,8 @@ export const DATES: Programs = {
     let h = 0
     for (let t = Date.UTC(1800, 0, 1); t < Date.UTC(2200, 0, 1); t += 86400000 * 31) {
       const d = new Date(t)
-      h = (h * 31 + d.getUTCDate() * 7 + d.getUTCDay() * 3 + d.getUTCMonth() + d.getUTCFullYear()) | 0
+      h =
+        (h * 31 + d.getUTCDate() * 7 + d.getUTCDay() * 3 + d.getUTCMonth() + d.getUTCFullYear()) | 0
       if (Date.UTC(d.getUTCFullYear(), d.getUTCMonth(), d.getUTCDate()) !== t) return 'wrong'
     }
     return h
@@ -167,7 +174,10 @@ export const DATES: Programs = {
     const week = (d) => {
       const t = new Date(d)
       t.setUTCDate(t.getUTCDate() + 4 - (t.getUTCDay() || 7))
-      return [t.getUTCFullYear(), Math.ceil(((t - Date.UTC(t.getUTCFullYear(), 0, 1)) / 86400000 + 1) / 7)]
+      return [
+        t.getUTCFullYear(),
+        Math.ceil(((t - Date.UTC(t.getUTCFullYear(), 0, 1)) / 86400000 + 1) / 7)
+      ]
     }
     const easter = (y) => {
       const a = y % 19,
@@ -189,7 +199,9 @@ export const DATES: Programs = {
       const r = new Date(d)
       const day = r.getUTCDate()
       r.setUTCMonth(r.getUTCMonth() + n, 1)
-      r.setUTCDate(Math.min(day, new Date(Date.UTC(r.getUTCFullYear(), r.getUTCMonth() + 1, 0)).getUTCDate()))
+      r.setUTCDate(
+        Math.min(day, new Date(Date.UTC(r.getUTCFullYear(), r.getUTCMonth() + 1, 0)).getUTCDate())
+      )
       return iso(r)
     }
     return [

@@ -5,9 +5,10 @@ import type { Programs } from './program.ts'
 
 export const DESTRUCTURING: Programs = {
   'nested patterns with defaults': () => {
-    const { a: { b: [c = 1, { d = 'dd', ...rest } = { e: 5 }] = [], ...others } = {}, f = c + 1 } = {
-      a: { b: [undefined, { x: 1, y: 2 }], g: 7 }
-    }
+    const { a: { b: [c = 1, { d = 'dd', ...rest } = { e: 5 }] = [], ...others } = {}, f = c + 1 } =
+      {
+        a: { b: [undefined, { x: 1, y: 2 }], g: 7 }
+      }
     const { a: { b: [h = 9, { i = 'ii' } = { j: 1 }] = [] } = {} } = {}
     return [c, d, rest, others, f, h, i]
   },
@@ -78,7 +79,14 @@ export const DESTRUCTURING: Programs = {
     return [a, b, c, o]
   },
   'patterns for parameters': () => {
-    const f = ({ a = 1, b: { c } = { c: 2 } } = {}, [d, ...e] = 'xyz', ...[g, h = g]) => [a, c, d, e, g, h]
+    const f = ({ a = 1, b: { c } = { c: 2 } } = {}, [d, ...e] = 'xyz', ...[g, h = g]) => [
+      a,
+      c,
+      d,
+      e,
+      g,
+      h
+    ]
     return [
       f(),
       f({ a: null, b: { c: 0 } }, [1]),
@@ -121,10 +129,13 @@ export const DESTRUCTURING: Programs = {
         return 'no'
       }
     }
-    const object = Object.defineProperties(Object.assign(new P(), { [key]: 's', 3: 'three', b: 'b' }), {
-      hidden: { value: 1 },
-      computed: { get: () => 'read', enumerable: true }
-    })
+    const object = Object.defineProperties(
+      Object.assign(new P(), { [key]: 's', 3: 'three', b: 'b' }),
+      {
+        hidden: { value: 1 },
+        computed: { get: () => 'read', enumerable: true }
+      }
+    )
     const { b, ...rest } = object
     return [
       b,
@@ -147,8 +158,24 @@ export const DESTRUCTURING: Programs = {
         return 2
       }
     }
-    const merged = { a: 0, ...source, b: 3, ...null, ...undefined, ...'hi', ...[7, 8], ...5, ...{ b: 4 } }
-    return [merged, Object.keys(merged), log, { ...{ __proto__: { no: 1 }, own: 1 } }, { ...{ set s(v) {} } }]
+    const merged = {
+      a: 0,
+      ...source,
+      b: 3,
+      ...null,
+      ...undefined,
+      ...'hi',
+      ...[7, 8],
+      ...5,
+      ...{ b: 4 }
+    }
+    return [
+      merged,
+      Object.keys(merged),
+      log,
+      { ...{ __proto__: { no: 1 }, own: 1 } },
+      { ...{ set s(v) {} } }
+    ]
   },
   'spread in calls, arrays and new': () => {
     function* g() {

@@ -264,7 +264,8 @@ export const EVALUATION: Programs = {
     return [hello(), [0, 1, -2].map(poly), hello.toString().length, quine((f) => f).length]
   },
   'deeply nested source': () => {
-    const nest = (open, close, n, inner = '1') => (0, eval)(open.repeat(n) + inner + close.repeat(n))
+    const nest = (open, close, n, inner = '1') =>
+      (0, eval)(open.repeat(n) + inner + close.repeat(n))
     return [
       nest('(', ')', 50),
       nest('[', ']', 40).flat(Infinity),
@@ -287,6 +288,12 @@ export const EVALUATION: Programs = {
       'x',
       `switch (x) { ${Array.from({ length: n }, (_, i) => `case ${i * 3}: return 'c${i}';`).join('')} default: return 'none' }`
     )
-    return [many(...Array.from({ length: n }, (_, i) => i)), many.length, choose(897), choose(1), choose('0')]
+    return [
+      many(...Array.from({ length: n }, (_, i) => i)),
+      many.length,
+      choose(897),
+      choose(1),
+      choose('0')
+    ]
   }
 }

@@ -258,7 +258,8 @@ joined`,
   'fixed point without names': () => {
     const Y = (f) => ((x) => x(x))((x) => f((...a) => x(x)(...a)))
     const hanoi = Y(
-      (self) => (n, a, b, c) => (n === 0 ? [] : [...self(n - 1, a, c, b), a + b, ...self(n - 1, c, b, a)])
+      (self) => (n, a, b, c) =>
+        n === 0 ? [] : [...self(n - 1, a, c, b), a + b, ...self(n - 1, c, b, a)]
     )
     return [Y((f) => (n) => (n < 2 ? 1 : n * f(n - 1)))(20), hanoi(5, 'a', 'b', 'c').join(' ')]
   },

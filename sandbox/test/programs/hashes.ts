@@ -39,7 +39,9 @@ export const HASHES: Programs = {
         }
         let [a, b, c, d, e, f, g, h] = H
         for (let i = 0; i < 64; i++) {
-          const t = (h + (rotr(e, 6) ^ rotr(e, 11) ^ rotr(e, 25)) + ((e & f) ^ (~e & g)) + K[i] + w[i]) | 0,
+          const t =
+              (h + (rotr(e, 6) ^ rotr(e, 11) ^ rotr(e, 25)) + ((e & f) ^ (~e & g)) + K[i] + w[i]) |
+              0,
             u = ((rotr(a, 2) ^ rotr(a, 13) ^ rotr(a, 22)) + ((a & b) ^ (a & c) ^ (b & c))) | 0
           h = g
           g = f
@@ -59,7 +61,10 @@ export const HASHES: Programs = {
     return ['', 'abc', 'größer 😀', 'a'.repeat(200)].map(sha)
   },
   MD5: () => {
-    const K = Array.from({ length: 64 }, (_, i) => Math.floor(2 ** 32 * Math.abs(Math.sin(i + 1))) | 0)
+    const K = Array.from(
+      { length: 64 },
+      (_, i) => Math.floor(2 ** 32 * Math.abs(Math.sin(i + 1))) | 0
+    )
     const S = [7, 12, 17, 22, 5, 9, 14, 20, 4, 11, 16, 23, 6, 10, 15, 21]
     const md5 = (text) => {
       const n = text.length

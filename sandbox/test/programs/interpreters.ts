@@ -179,15 +179,23 @@ export const INTERPRETERS: Programs = {
         else if ('+-*/^'.includes(c)) {
           const b = st.pop(),
             a = st.pop()
-          st.push(c === '+' ? a + b : c === '-' ? a - b : c === '*' ? a * b : c === '/' ? a / b : a ** b)
+          st.push(
+            c === '+' ? a + b : c === '-' ? a - b : c === '*' ? a * b : c === '/' ? a / b : a ** b
+          )
         } else if (c in vars) st.push(vars[c])
         else throw new ReferenceError(c)
       }
       return st.pop()
     }
     return ['1 + 2 * 3', '-2 ^ 2', '2 ^ 3 ^ 2', '(1 + x) * -y', '8 / 4 / 2', '10 - 4 - 3']
-      .map((s) => [parse(s), compile(parse(s)).join(' '), exec(compile(parse(s)), { x: 4, y: 2.5 })])
-      .concat([[attempt(() => parse('(1')), attempt(() => parse('1 2')), attempt(() => exec(['q'], {}))]])
+      .map((s) => [
+        parse(s),
+        compile(parse(s)).join(' '),
+        exec(compile(parse(s)), { x: 4, y: 2.5 })
+      ])
+      .concat([
+        [attempt(() => parse('(1')), attempt(() => parse('1 2')), attempt(() => exec(['q'], {}))]
+      ])
   },
   'a stack machine with subroutines': () => {
     const source = 'push 10 call 12 out halt dup push 0 eq jnz 33 drop push 1 push 0 push 1 halt'
@@ -309,7 +317,9 @@ export const INTERPRETERS: Programs = {
     const render = (t, d) =>
       t
         .replace(/\{#(\w+)\}([^]*?)\{\/\1\}/g, (_, k, body) =>
-          (Array.isArray(d[k]) ? d[k] : d[k] ? [d] : []).map((x) => render(body, { ...d, ...x })).join('')
+          (Array.isArray(d[k]) ? d[k] : d[k] ? [d] : [])
+            .map((x) => render(body, { ...d, ...x }))
+            .join('')
         )
         .replace(
           /\{(\w+)(?:\|(\w+))?\}/g,
@@ -527,7 +537,10 @@ export const INTERPRETERS: Programs = {
       q
         .then(op.then(q).many())
         .map(([a, rest]) =>
-          rest.reduce((l, [o, r]) => (o === '+' ? l + r : o === '-' ? l - r : o === '*' ? l * r : l / r), a)
+          rest.reduce(
+            (l, [o, r]) => (o === '+' ? l + r : o === '-' ? l - r : o === '*' ? l * r : l / r),
+            a
+          )
         )
     const product = chain(atom, tok('[*/]')),
       sum = chain(product, tok('[-+]'))

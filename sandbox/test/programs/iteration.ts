@@ -341,7 +341,13 @@ export const ITERATION: Programs = {
     const joined = Iterator.concat(noisy(1, 2), [3], noisy(), new Set(['x']))
     const first = joined.next()
     log.push('after first')
-    return [first, [...joined], log, attempt(() => Iterator.concat(1)), attempt(() => Iterator.concat('ab'))]
+    return [
+      first,
+      [...joined],
+      log,
+      attempt(() => Iterator.concat(1)),
+      attempt(() => Iterator.concat('ab'))
+    ]
   },
   'array iterators see growth, map iterators see deletion': () => {
     const a = [1, 2, 3]
@@ -421,7 +427,11 @@ export const ITERATION: Programs = {
     return log
   },
   'walking a tree in every order': () => {
-    const tree = { v: 4, l: { v: 2, l: { v: 1 }, r: { v: 3 } }, r: { v: 6, l: { v: 5 }, r: { v: 7 } } }
+    const tree = {
+      v: 4,
+      l: { v: 2, l: { v: 1 }, r: { v: 3 } },
+      r: { v: 6, l: { v: 5 }, r: { v: 7 } }
+    }
     function* pre(t) {
       if (t) {
         yield t.v

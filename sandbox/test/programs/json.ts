@@ -160,7 +160,9 @@ export const JSON_PROGRAMS: Programs = {
       log.push([k, this === undefined ? 'none' : Array.isArray(this)])
       return k === 'b' ? undefined : typeof v === 'number' ? v + 1 : v
     })
-    const date = JSON.parse('{"when":"1970-01-02T00:00:00.000Z"}', (k, v) => (k === 'when' ? new Date(v) : v))
+    const date = JSON.parse('{"when":"1970-01-02T00:00:00.000Z"}', (k, v) =>
+      k === 'when' ? new Date(v) : v
+    )
     const changed = JSON.parse('{"x":1,"y":2}', function (k, v) {
       if (k === 'x') {
         delete this.y
@@ -194,14 +196,19 @@ export const JSON_PROGRAMS: Programs = {
                 ? draw(1e9)
                 : k < 6
                   ? Array.from({ length: draw(4) }, () => make(d - 1))
-                  : Object.fromEntries(Array.from({ length: draw(4) }, () => [`k${draw(20)}`, make(d - 1)]))
+                  : Object.fromEntries(
+                      Array.from({ length: draw(4) }, () => [`k${draw(20)}`, make(d - 1)])
+                    )
     }
     let hash = 0,
       failures = 0
     for (let i = 0; i < 60; i++) {
       const v = make(4)
       const t = JSON.stringify(v)
-      if (JSON.stringify(JSON.parse(t)) !== t || JSON.stringify(JSON.parse(JSON.stringify(v, null, 3))) !== t)
+      if (
+        JSON.stringify(JSON.parse(t)) !== t ||
+        JSON.stringify(JSON.parse(JSON.stringify(v, null, 3))) !== t
+      )
         failures++
       for (let j = 0; j < t.length; j++) hash = (hash * 31 + t.charCodeAt(j)) | 0
     }

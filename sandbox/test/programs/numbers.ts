@@ -235,7 +235,17 @@ export const NUMBERS: Programs = {
     for (let i = 0; i < 100; i++) s++
     let d = -2147483600
     for (let i = 0; i < 100; i++) d--
-    return [...out, p, s, d, 1 / (0 * -1), -2147483648 / -1, -2147483648 % -1, 2147483647 % 2, (1e9 * 3) | 0]
+    return [
+      ...out,
+      p,
+      s,
+      d,
+      1 / (0 * -1),
+      -2147483648 / -1,
+      -2147483648 % -1,
+      2147483647 % 2,
+      (1e9 * 3) | 0
+    ]
   },
   'bit operations': () => [
     1 << 31,
@@ -444,7 +454,8 @@ export const NUMBERS: Programs = {
     for (let i = 0; i < 1000; i++) {
       const n = Math.imul(i, 2654435761)
       const s = String(n) + n.toString(16) + (n >>> 0).toString(2) + n / 4 + n * 1e10
-      if (+String(n) !== n || parseInt((n >>> 0).toString(36), 36) !== n >>> 0) return `wrong at ${n}`
+      if (+String(n) !== n || parseInt((n >>> 0).toString(36), 36) !== n >>> 0)
+        return `wrong at ${n}`
       for (let j = 0; j < s.length; j++) h = (h * 31 + s.charCodeAt(j)) | 0
     }
     return h

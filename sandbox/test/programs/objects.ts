@@ -6,7 +6,18 @@ import type { Programs } from './program.ts'
 export const OBJECTS: Programs = {
   'order of properties': () => {
     const s = Symbol('s')
-    const o = { b: 1, 2: 1, a: 1, [s]: 1, 1: 1, '-1': 1, '01': 1, 4294967294: 1, 4294967295: 1, '1.5': 1 }
+    const o = {
+      b: 1,
+      2: 1,
+      a: 1,
+      [s]: 1,
+      1: 1,
+      '-1': 1,
+      '01': 1,
+      4294967294: 1,
+      4294967295: 1,
+      '1.5': 1
+    }
     delete o.a
     o.a = 'again'
     o[0] = 1
@@ -392,8 +403,11 @@ export const OBJECTS: Programs = {
       Object.getOwnPropertyDescriptor(o, 'g'),
       o.__lookupSetter__('g').name,
       attempt(() => o.__defineGetter__('x', 1)),
-      Object.getOwnPropertyDescriptor(Object.prototype, '__proto__').get.call([]) === Array.prototype,
-      attempt(() => Object.getOwnPropertyDescriptor(Object.prototype, '__proto__').set.call(undefined, {}))
+      Object.getOwnPropertyDescriptor(Object.prototype, '__proto__').get.call([]) ===
+        Array.prototype,
+      attempt(() =>
+        Object.getOwnPropertyDescriptor(Object.prototype, '__proto__').set.call(undefined, {})
+      )
     ]
   },
   'many shapes of one family': () => {

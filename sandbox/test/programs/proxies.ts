@@ -53,7 +53,10 @@ export const PROXIES: Programs = {
       attempt(() => Object.keys(with_({ ownKeys: () => ['fixed', 'fixed'] }))),
       attempt(() => Object.keys(with_({ ownKeys: () => [1, 'fixed'] }))),
       attempt(() =>
-        Object.getOwnPropertyDescriptor(with_({ getOwnPropertyDescriptor: () => undefined }), 'fixed')
+        Object.getOwnPropertyDescriptor(
+          with_({ getOwnPropertyDescriptor: () => undefined }),
+          'fixed'
+        )
       ),
       attempt(() => Object.isExtensible(with_({ isExtensible: () => false }))),
       attempt(() => Object.getPrototypeOf(new Proxy(closed, { getPrototypeOf: () => null }))),
@@ -64,7 +67,10 @@ export const PROXIES: Programs = {
         with_({ set: () => false }).open = 5
       }),
       attempt(() =>
-        Object.defineProperty(with_({ defineProperty: () => true }), 'n', { value: 1, configurable: false })
+        Object.defineProperty(with_({ defineProperty: () => true }), 'n', {
+          value: 1,
+          configurable: false
+        })
       ),
       attempt(() => new new Proxy(function () {}, { construct: () => 1 })()),
       attempt(() => Object.preventExtensions(with_({ preventExtensions: () => true })))

@@ -41,7 +41,14 @@ export const REGEXPS: Programs = {
     const log = []
     for (const r of [y, g, gy]) {
       r.lastIndex = 1
-      log.push([r.exec('aab')?.index, r.lastIndex, r.test('aab'), r.lastIndex, r.test('aab'), r.lastIndex])
+      log.push([
+        r.exec('aab')?.index,
+        r.lastIndex,
+        r.test('aab'),
+        r.lastIndex,
+        r.test('aab'),
+        r.lastIndex
+      ])
     }
     const frozen = Object.freeze(/a/g)
     y.lastIndex = 2
@@ -138,7 +145,14 @@ export const REGEXPS: Programs = {
       /\k/.test('k')
     ].map((x) => x),
   'backtracking that ends': () => {
-    const r = [/^(a+)+$/, /^(\w+\s?)*$/, /(x+x+)+y/, /^(([a-z])+.)+[A-Z]([a-z])+$/, /(a|aa)+$/, /^(.*?,){6}P/]
+    const r = [
+      /^(a+)+$/,
+      /^(\w+\s?)*$/,
+      /(x+x+)+y/,
+      /^(([a-z])+.)+[A-Z]([a-z])+$/,
+      /(a|aa)+$/,
+      /^(.*?,){6}P/
+    ]
     const texts = [
       'a'.repeat(14) + '!',
       'word '.repeat(5) + '!',
@@ -239,7 +253,9 @@ export const REGEXPS: Programs = {
       return out
     }
     return [
-      scan('let x = 3.5e-2 * (y1 + "a\\"b"); // end\nif (x >= 10 && !z) { /* multi\nline */ f(x, 2) }'),
+      scan(
+        'let x = 3.5e-2 * (y1 + "a\\"b"); // end\nif (x >= 10 && !z) { /* multi\nline */ f(x, 2) }'
+      ),
       attempt(() => scan('a # b'))
     ]
   },
@@ -272,8 +288,12 @@ export const REGEXPS: Programs = {
     const atoms = ['a', 'b+', '[ab]', '(?:ab)*', 'c?', '(a|b)', '.', '\\w{1,2}', '(?=a)', '\\b']
     const text = 'abacab bab cabba abcabc'
     for (let i = 0; i < 500; i++) {
-      const r = new RegExp(atoms[i % 10] + atoms[(i * 7 + 3) % 10] + atoms[(i >> 3) % 10], i % 2 ? 'g' : 'gi')
-      for (const m of text.matchAll(r)) hash = (hash * 31 + m.index * 7 + m[0].length + m.length) | 0
+      const r = new RegExp(
+        atoms[i % 10] + atoms[(i * 7 + 3) % 10] + atoms[(i >> 3) % 10],
+        i % 2 ? 'g' : 'gi'
+      )
+      for (const m of text.matchAll(r))
+        hash = (hash * 31 + m.index * 7 + m[0].length + m.length) | 0
     }
     return hash
   },

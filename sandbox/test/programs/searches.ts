@@ -25,9 +25,15 @@ export const SEARCHES: Programs = {
     return [[1, 4, 5, 6, 7].map((n) => solve(n)), first(8)]
   },
   'A* through a maze': () => {
-    const maze = ['S.#.....', '.##.###.', '....#...', '.####.#.', '......#.', '.###.##.', '...#...E'].map(
-      (r) => [...r]
-    )
+    const maze = [
+      'S.#.....',
+      '.##.###.',
+      '....#...',
+      '.####.#.',
+      '......#.',
+      '.###.##.',
+      '...#...E'
+    ].map((r) => [...r])
     const [h, w] = [maze.length, maze[0].length]
     const open = [{ x: 0, y: 0, g: 0, f: 0, path: '' }],
       best = new Map()
@@ -44,9 +50,16 @@ export const SEARCHES: Programs = {
         [0, -1, 'u']
       ]) {
         const [nx, ny] = [x + dx, y + dy]
-        if (!maze[ny]?.[nx] || maze[ny][nx] === '#' || (best.get(ny * w + nx) ?? Infinity) <= g + 1) continue
+        if (!maze[ny]?.[nx] || maze[ny][nx] === '#' || (best.get(ny * w + nx) ?? Infinity) <= g + 1)
+          continue
         best.set(ny * w + nx, g + 1)
-        open.push({ x: nx, y: ny, g: g + 1, f: g + 1 + (w - 1 - nx) + (h - 1 - ny), path: path + name })
+        open.push({
+          x: nx,
+          y: ny,
+          g: g + 1,
+          f: g + 1 + (w - 1 - nx) + (h - 1 - ny),
+          path: path + name
+        })
       }
     }
   },
@@ -99,9 +112,9 @@ export const SEARCHES: Programs = {
     return [dist, pops]
   },
   'a sudoku': () => {
-    const grid = [...'53..7....6..195....98....6.8...6...34..8.3..17...2...6.6....28....419..5....8..79'].map(
-      (c) => (c === '.' ? 0 : +c)
-    )
+    const grid = [
+      ...'53..7....6..195....98....6.8...6...34..8.3..17...2...6.6....28....419..5....8..79'
+    ].map((c) => (c === '.' ? 0 : +c))
     let steps = 0
     const free = (at) => {
       const used = new Set()
@@ -147,7 +160,8 @@ export const SEARCHES: Programs = {
       [9, 8]
     ]
     const best = Array(16).fill(0)
-    for (const [w, v] of items) for (let c = 15; c >= w; c--) best[c] = Math.max(best[c], best[c - w] + v)
+    for (const [w, v] of items)
+      for (let c = 15; c >= w; c--) best[c] = Math.max(best[c], best[c - w] + v)
     const ways = (coins, n) =>
       coins.reduce(
         (t, c) => {
@@ -162,7 +176,11 @@ export const SEARCHES: Programs = {
         if (a.reduce((s, x, i) => s + ((m >> i) & 1 ? x : 0), 0) === n) found++
       return found
     }
-    return [best, ways([1, 2, 5, 10, 20, 50, 100, 200], 200), subsets([3, 34, 4, 12, 5, 2, 7, 8, 9], 21)]
+    return [
+      best,
+      ways([1, 2, 5, 10, 20, 50, 100, 200], 200),
+      subsets([3, 34, 4, 12, 5, 2, 7, 8, 9], 21)
+    ]
   },
   'edit distance, longest common subsequence, alignment': () => {
     const lev = (a, b) => {
@@ -247,7 +265,8 @@ export const SEARCHES: Programs = {
       const out = [],
         state = {}
       const visit = (n, path) => {
-        if (state[n] === 1) throw new Error(`cycle ${[...path.slice(path.indexOf(n)), n].join(' > ')}`)
+        if (state[n] === 1)
+          throw new Error(`cycle ${[...path.slice(path.indexOf(n)), n].join(' > ')}`)
         if (state[n]) return
         state[n] = 1
         for (const d of g[n]) visit(d, [...path, n])

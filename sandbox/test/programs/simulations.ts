@@ -27,7 +27,9 @@ export const SIMULATIONS: Programs = {
           for (let dy = -1; dy < 2; dy++)
             if (dx || dy) n.set(`${x + dx},${y + dy}`, (n.get(`${x + dx},${y + dy}`) ?? 0) + 1)
       }
-      cells = new Set([...n].filter(([c, k]) => k === 3 || (k === 2 && cells.has(c))).map(([c]) => c))
+      cells = new Set(
+        [...n].filter(([c, k]) => k === 3 || (k === 2 && cells.has(c))).map(([c]) => c)
+      )
     }
     for (let i = 0; i < 25; i++) step()
     return [...cells].sort()
@@ -39,7 +41,9 @@ export const SIMULATIONS: Programs = {
       for (let i = 0; i < 12; i++) {
         rows.push(parseInt(row, 2).toString(36))
         row = [...row]
-          .map((_, j) => (rule >> parseInt((row[j - 1] ?? '0') + row[j] + (row[j + 1] ?? '0'), 2)) & 1)
+          .map(
+            (_, j) => (rule >> parseInt((row[j - 1] ?? '0') + row[j] + (row[j + 1] ?? '0'), 2)) & 1
+          )
           .join('')
       }
       return rows
@@ -81,7 +85,9 @@ export const SIMULATIONS: Programs = {
         (e, a, i) =>
           e +
           0.5 * a.m * (a.u ** 2 + a.v ** 2) -
-          bodies.slice(i + 1).reduce((s, b) => s + (a.m * b.m) / Math.hypot(a.x - b.x, a.y - b.y), 0),
+          bodies
+            .slice(i + 1)
+            .reduce((s, b) => s + (a.m * b.m) / Math.hypot(a.x - b.x, a.y - b.y), 0),
         0
       )
     const before = energy()
@@ -141,7 +147,8 @@ export const SIMULATIONS: Programs = {
         }
       }
       const x = Array(n)
-      for (let i = n - 1; i >= 0; i--) x[i] = (A[i][n] - x.reduce((s, v, j) => s + A[i][j] * v, 0)) / A[i][i]
+      for (let i = n - 1; i >= 0; i--)
+        x[i] = (A[i][n] - x.reduce((s, v, j) => s + A[i][j] * v, 0)) / A[i][i]
       return x
     }
     const points = [
@@ -368,8 +375,13 @@ export const SIMULATIONS: Programs = {
     })
     const text = ['the']
     while (text.length < 25)
-      text.push((chain[text.at(-1)] ?? words)[Math.floor(draw() * (chain[text.at(-1)] ?? words).length)])
-    const deck = Array.from({ length: 52 }, (_, i) => '23456789TJQKA'[i % 13] + '♠♥♦♣'[(i / 13) | 0])
+      text.push(
+        (chain[text.at(-1)] ?? words)[Math.floor(draw() * (chain[text.at(-1)] ?? words).length)]
+      )
+    const deck = Array.from(
+      { length: 52 },
+      (_, i) => '23456789TJQKA'[i % 13] + '♠♥♦♣'[(i / 13) | 0]
+    )
     for (let i = 51; i > 0; i--) {
       const j = Math.floor(draw() * (i + 1))
       ;[deck[i], deck[j]] = [deck[j], deck[i]]
@@ -396,7 +408,8 @@ export const SIMULATIONS: Programs = {
         .map(([k]) => k)
     }
     const replies = []
-    for (let i = 0; i < 40; i++) replies.push(announce(i * 200, `peer${(i * 7) % 13}`, i % 3).length)
+    for (let i = 0; i < 40; i++)
+      replies.push(announce(i * 200, `peer${(i * 7) % 13}`, i % 3).length)
     return [
       replies.join(''),
       [...peers].map(([k, { seen, left }]) => `${k}@${seen}/${left}`),
@@ -426,7 +439,8 @@ export const SIMULATIONS: Programs = {
           .slice(1)
           .replace(
             /SUM\((\w)(\d):\w(\d)\)/g,
-            (_, col, a, b) => `(${Array.from({ length: b - a + 1 }, (_, i) => `${col}${+a + i}`).join('+')})`
+            (_, col, a, b) =>
+              `(${Array.from({ length: b - a + 1 }, (_, i) => `${col}${+a + i}`).join('+')})`
           )
           .replace(/IF\((.+?),(.+?),(.+?)\)/g, '(($1)?$2:$3)')
           .replace(/[A-Z]\d/g, (n) => JSON.stringify(value(n, [...path, name])))
@@ -450,7 +464,9 @@ export const SIMULATIONS: Programs = {
       inputs.split(' ').reduce(
         ([state, log], on) => {
           const to = next.get(`${state}/${on}`)
-          return to ? [to, [...log, `${state}-${on}>${to}`]] : [state, [...log, `${state} refuses ${on}`]]
+          return to
+            ? [to, [...log, `${state}-${on}>${to}`]]
+            : [state, [...log, `${state} refuses ${on}`]]
         },
         ['closed', []]
       )

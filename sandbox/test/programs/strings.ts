@@ -131,7 +131,22 @@ export const STRINGS: Programs = {
     ]
   },
   'comparison by code units': () => {
-    const list = ['a', 'B', 'Z', 'z', 'é', '😀', '\uffff', '', '10', '9', 'aa', 'A', '\u0000', 'ab'.repeat(3)]
+    const list = [
+      'a',
+      'B',
+      'Z',
+      'z',
+      'é',
+      '😀',
+      '\uffff',
+      '',
+      '10',
+      '9',
+      'aa',
+      'A',
+      '\u0000',
+      'ab'.repeat(3)
+    ]
     const order = list.toSorted()
     return [
       order,
@@ -231,7 +246,8 @@ export const STRINGS: Programs = {
       s.split(' ').reduce(
         (lines, word) => {
           const last = lines.at(-1)
-          if ((last + ' ' + word).trim().length <= w) lines[lines.length - 1] = (last + ' ' + word).trim()
+          if ((last + ' ' + word).trim().length <= w)
+            lines[lines.length - 1] = (last + ' ' + word).trim()
           else lines.push(word)
           return lines
         },

@@ -89,7 +89,9 @@ export const STRUCTURES: Programs = {
       return n
     }
     const add = (n, k) =>
-      !n ? { k, h: 1 } : (k < n.k ? (n.l = add(n.l, k)) : k > n.k && (n.r = add(n.r, k)), balance(n))
+      !n
+        ? { k, h: 1 }
+        : (k < n.k ? (n.l = add(n.l, k)) : k > n.k && (n.r = add(n.r, k)), balance(n))
     const min = (n) => (n.l ? min(n.l) : n)
     const del = (n, k) => {
       if (!n) return n
@@ -134,7 +136,8 @@ export const STRUCTURES: Programs = {
     const bits = new Uint8Array(64)
     const marks = (w) =>
       [7, 31, 131].map((m) => [...w].reduce((h, c) => (h * m + c.charCodeAt(0)) >>> 0, m) % 512)
-    for (const w of ['node', 'peer', 'key', 'hint']) for (const b of marks(w)) bits[b >> 3] |= 1 << (b & 7)
+    for (const w of ['node', 'peer', 'key', 'hint'])
+      for (const b of marks(w)) bits[b >> 3] |= 1 << (b & 7)
     const maybe = (w) => marks(w).every((b) => bits[b >> 3] & (1 << (b & 7)))
     const trie = {}
     for (const w of ['car', 'card', 'care', 'cat', 'dog', 'do']) {
@@ -147,7 +150,13 @@ export const STRUCTURES: Programs = {
       for (const c of p) if (!(t = t[c])) return []
       return JSON.stringify(t).match(/(?<="\$":")\w+/g)
     }
-    return [levels, ['node', 'peer', 'gone', 'hint'].map(maybe), under('car'), under('x'), under('do')]
+    return [
+      levels,
+      ['node', 'peer', 'gone', 'hint'].map(maybe),
+      under('car'),
+      under('x'),
+      under('do')
+    ]
   },
   'a priority queue that sorts, and quicksort, mergesort, radix': () => {
     let s = 3
@@ -322,7 +331,9 @@ export const STRUCTURES: Programs = {
       while (out.at(-1).length > 1) {
         const l = out.at(-1)
         out.push(
-          Array.from({ length: Math.ceil(l.length / 2) }, (_, i) => h(l[2 * i] + (l[2 * i + 1] ?? l[2 * i])))
+          Array.from({ length: Math.ceil(l.length / 2) }, (_, i) =>
+            h(l[2 * i] + (l[2 * i + 1] ?? l[2 * i]))
+          )
         )
       }
       return out

@@ -55,7 +55,12 @@ export const UNICODE: Programs = {
       'ꭰ',
       'ẞ',
       'Σ.'
-    ].map((s) => [s.toLowerCase(), s.toUpperCase(), s.toUpperCase().toLowerCase(), s.toLocaleUpperCase()]),
+    ].map((s) => [
+      s.toLowerCase(),
+      s.toUpperCase(),
+      s.toUpperCase().toLowerCase(),
+      s.toLocaleUpperCase()
+    ]),
   'case mapping of the whole plane': () => {
     let up = 0,
       low = 0,

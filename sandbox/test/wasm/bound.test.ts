@@ -59,9 +59,16 @@ const ENDLESS: Readonly<Record<string, readonly string[]>> = {
   ],
   'recursion through the table': [`i32.const ${A - 1} call_indirect 0 0`],
   'a loop that calls a small function': [`loop call ${B} br 0 end`, 'i32.const 1 drop'],
-  'a loop whose call may pay': [`loop call ${B} br 0 end`, `local.get 0 if call ${C} end`, `call ${C}`],
+  'a loop whose call may pay': [
+    `loop call ${B} br 0 end`,
+    `local.get 0 if call ${C} end`,
+    `call ${C}`
+  ],
   'a loop of empty copies': ['loop i32.const 0 i32.const 0 i32.const 0 memory.copy br 0 end'],
-  'a loop whose call copies': [`loop call ${B} br 0 end`, 'i32.const 0 i32.const 0 i32.const 64 memory.copy'],
+  'a loop whose call copies': [
+    `loop call ${B} br 0 end`,
+    'i32.const 0 i32.const 0 i32.const 64 memory.copy'
+  ],
   'calls that double': [
     ...Array.from({ length: 40 }, (_, index) => `call ${A + index + 1} call ${A + index + 1}`),
     'i32.const 1 drop'
@@ -86,7 +93,8 @@ test('the check itself finds what goes round in a binary without probes', () => 
 
 test('what ends pays exactly', () => {
   // Ten passes: nine go back.
-  const ten = 'i32.const 10 local.set 0 loop local.get 0 i32.const 1 i32.sub local.tee 0 br_if 0 end'
+  const ten =
+    'i32.const 10 local.set 0 loop local.get 0 i32.const 1 i32.sub local.tee 0 br_if 0 end'
   assert.deepEqual(run(ten), { trapped: false, stepsLeft: BUDGET - 9 })
   // A copy of 1,000 bytes: one step, and fifteen for each full 64 bytes.
   const copy = 'i32.const 0 i32.const 2000 i32.const 1000 memory.copy'

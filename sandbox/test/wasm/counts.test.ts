@@ -64,6 +64,10 @@ for (const [what, instructions, body] of COUNTS) {
 }
 
 test('the greeting: 19 instructions', async () => {
-  const { usage } = await sandbox.invoke({ code: GREETING, event: event('get'), local: { gets: 1 } })
+  const { usage } = await sandbox.invoke({
+    code: GREETING,
+    event: event('get'),
+    local: { gets: 1 }
+  })
   assert.equal(usage.instructions, 19)
 })

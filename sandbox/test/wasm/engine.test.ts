@@ -8,7 +8,9 @@ import { readInterpreter } from '../../src/wasm/engine.ts'
 import { LAYOUT } from '../../src/wasm/layout.ts'
 
 test('the library names the pinned binary, which the console serves as well', async () => {
-  const served = await readFile(new URL(import.meta.resolve('@jitl/quickjs-wasmfile-release-sync/wasm')))
+  const served = await readFile(
+    new URL(import.meta.resolve('@jitl/quickjs-wasmfile-release-sync/wasm'))
+  )
   for (const binary of [await readInterpreter(), served])
     assert.equal(createHash('sha256').update(binary).digest('hex'), LAYOUT.sha256)
 })

@@ -46,13 +46,19 @@ describe('bounded functions', () => {
   })
 
   test('indirect calls and imports may do anything', () => {
-    assert.deepEqual(probes('i32.const 0 call_indirect 0 0', `call ${IMPORT}`), [['entry 2'], ['entry 2']])
+    assert.deepEqual(probes('i32.const 0 call_indirect 0 0', `call ${IMPORT}`), [
+      ['entry 2'],
+      ['entry 2']
+    ])
   })
 })
 
 describe('loops', () => {
   test('every pass but the first pays where the loop goes back', () => {
-    assert.deepEqual(probes(SPIN, 'loop i32.const 1 br_if 0 end'), [['before 1 @1'], ['taken 1 @2']])
+    assert.deepEqual(probes(SPIN, 'loop i32.const 1 br_if 0 end'), [
+      ['before 1 @1'],
+      ['taken 1 @2']
+    ])
   })
 
   test('a loop that does not go back needs nothing', () => {
@@ -106,7 +112,11 @@ describe('loops', () => {
 
   test('a bulk operation pays for a pass, and for a function', () => {
     const copy = 'i32.const 0 i32.const 0 i32.const 8 memory.copy'
-    assert.deepEqual(probes(`loop ${copy} br 0 end`, `call ${C}`, `${copy} call ${B}`), [[], [], []])
+    assert.deepEqual(probes(`loop ${copy} br 0 end`, `call ${C}`, `${copy} call ${B}`), [
+      [],
+      [],
+      []
+    ])
   })
 })
 
@@ -122,7 +132,11 @@ describe('entries', () => {
 
   test('a function that pays only on some ways is not relied on', () => {
     const some = `i32.const 1 if call ${C} end`
-    assert.deepEqual(probes(`call ${B} call ${A}`, some, `call ${C}`), [['entry 2'], [], ['entry 2']])
+    assert.deepEqual(probes(`call ${B} call ${A}`, some, `call ${C}`), [
+      ['entry 2'],
+      [],
+      ['entry 2']
+    ])
   })
 
   test('functions of a circle cannot exempt each other', () => {

@@ -20,7 +20,8 @@ export function longestProbeFree(binary: Uint8Array): { instructions: number; fu
   const certain = certainFunctions(graphs)
   const order = callOrder(graphs, certain).map((index) => graphs[index - code.imported]!)
   const costs = new Map<number, Cost>([[ANYTHING, { start: 0, through: 0 }]])
-  for (const graph of order) costs.set(graph.body.index, longestWays(graph, certain, costs, 'entry'))
+  for (const graph of order)
+    costs.set(graph.body.index, longestWays(graph, certain, costs, 'entry'))
   const longest = order.map((graph) => ({
     instructions: longestWays(graph, certain, costs, 'anywhere').start,
     function: graph.body.index
@@ -153,7 +154,9 @@ function longestWays(
     (at) => (isPaid({ probes, calls }, certain, at) ? [] : next[at]!),
     () => `function ${body.index} goes round without a probe`
   )
-  const longest = new Float64Array(next.length).fill(from === 'entry' ? Number.NEGATIVE_INFINITY : 0)
+  const longest = new Float64Array(next.length).fill(
+    from === 'entry' ? Number.NEGATIVE_INFINITY : 0
+  )
   longest[0] = 0
   let start = 0
   for (const at of order.reverse()) {

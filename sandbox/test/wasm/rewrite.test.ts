@@ -60,7 +60,13 @@ test('the real binary has the expected number of probes', () => {
     count((at) => code.opcode[at] === OP.globalSet),
     835
   )
-  assert.deepEqual(rewritten.probes, { entries: 471, loops: 886, bulk: 98, stack: 459, marks: 3591 })
+  assert.deepEqual(rewritten.probes, {
+    entries: 471,
+    loops: 886,
+    bulk: 98,
+    stack: 459,
+    marks: 3591
+  })
 })
 
 test('no way through the real binary goes round without a probe, and the longest between two is short', () => {

@@ -12,9 +12,10 @@ function deepening(text: string): boolean[] {
   const code = runUnsliced(decode(readModule(assemble([{ code: text, parameters: 1, locals: 2 }]))))
   const body = code.functions[FIRST - 1]!
   const found = deepeningWrites(code, body)
-  const writes = Array.from({ length: body.afterLast - body.first }, (_, at) => body.first + at).filter(
-    (at) => code.opcode[at] === 0x24
-  )
+  const writes = Array.from(
+    { length: body.afterLast - body.first },
+    (_, at) => body.first + at
+  ).filter((at) => code.opcode[at] === 0x24)
   return writes.map((at) => found.includes(at))
 }
 
@@ -27,14 +28,30 @@ test('a frame is noted where it is made, not where it is given back', () => {
     true,
     false
   ])
-  assert.deepEqual(deepening(`${ENTER} local.get 0 if ${LEAVE} return end ${LEAVE}`), [true, false, false])
+  assert.deepEqual(deepening(`${ENTER} local.get 0 if ${LEAVE} return end ${LEAVE}`), [
+    true,
+    false,
+    false
+  ])
 })
 
 test('another size, or another local, is not the frame given back', () => {
-  assert.deepEqual(deepening(`${ENTER} local.get 1 i32.const 16 i32.add global.set 0`), [true, true])
-  assert.deepEqual(deepening(`${ENTER} local.get 1 i32.const -32 i32.add global.set 0`), [true, true])
-  assert.deepEqual(deepening(`${ENTER} local.get 2 i32.const 32 i32.add global.set 0`), [true, true])
-  assert.deepEqual(deepening(`${ENTER} local.get 1 i32.const 32 i32.sub global.set 0`), [true, true])
+  assert.deepEqual(deepening(`${ENTER} local.get 1 i32.const 16 i32.add global.set 0`), [
+    true,
+    true
+  ])
+  assert.deepEqual(deepening(`${ENTER} local.get 1 i32.const -32 i32.add global.set 0`), [
+    true,
+    true
+  ])
+  assert.deepEqual(deepening(`${ENTER} local.get 2 i32.const 32 i32.add global.set 0`), [
+    true,
+    true
+  ])
+  assert.deepEqual(deepening(`${ENTER} local.get 1 i32.const 32 i32.sub global.set 0`), [
+    true,
+    true
+  ])
 })
 
 test('a frame that is written anywhere else is not known', () => {

@@ -42,7 +42,8 @@ const CLEANUPS = {
   finally: (body: string, cleanup: string) => `try { ${body} } finally { ${cleanup} }`,
   using: (body: string, cleanup: string) =>
     `{ await using held = { async [Symbol.asyncDispose]() { ${cleanup} } }; ${body} }`,
-  catch: (body: string, cleanup: string) => `try { ${body} } catch (error) { ${cleanup} throw error }`,
+  catch: (body: string, cleanup: string) =>
+    `try { ${body} } catch (error) { ${cleanup} throw error }`,
   callback: (body: string, cleanup: string) =>
     `await (async () => { ${body} })().catch(async (error) => { ${cleanup} throw error });`,
   afterCatch: (body: string, cleanup: string) =>
@@ -53,7 +54,8 @@ export function drawProgram(prng: Prng): Program {
   let labels = 0
   const label = () => `s${++labels}`
   const duration = () => prng.below(3) * TICK_MS + 500
-  const some = <Item>(most: number, draw: () => Item) => Array.from({ length: 1 + prng.below(most) }, draw)
+  const some = <Item>(most: number, draw: () => Item) =>
+    Array.from({ length: 1 + prng.below(most) }, draw)
   const step = (): Statement =>
     prng.chance(0.5)
       ? { kind: 'call', label: label() }
@@ -97,7 +99,9 @@ export function drawProgram(prng: Prng): Program {
     })
   const cancelsAt = prng.chance(0.75) ? prng.below(5) : undefined
   const inputs = Array.from({ length: TICKS }, (_, tick) =>
-    tick === cancelsAt ? ['cancel'] : Array.from({ length: prng.below(3) }, () => prng.pick(SIGNALS))
+    tick === cancelsAt
+      ? ['cancel']
+      : Array.from({ length: prng.below(3) }, () => prng.pick(SIGNALS))
   )
   return { body: [...block(2, 'alone'), ...block(2, 'alone')], rounds: 1 + prng.below(3), inputs }
 }

@@ -57,7 +57,10 @@ export async function expected(program: Program): Promise<Seen> {
       case 'timer':
         return waitFor({ due: now + statement.ms, isTimer: statement.kind === 'timer' })
       case 'race': {
-        const value = await waitFor({ names: statement.names, due: statement.ms && now + statement.ms })
+        const value = await waitFor({
+          names: statement.names,
+          due: statement.ms && now + statement.ms
+        })
         return begin(calls, `${statement.label} ${value}`, isCleanup)
       }
       case 'all': {
@@ -96,7 +99,9 @@ export async function expected(program: Program): Promise<Seen> {
 
   const passTime = async (until: number) => {
     for (;;) {
-      const running = [...waits].filter(({ speed, isTimer }) => speed || isTimer || cancelledAt === undefined)
+      const running = [...waits].filter(
+        ({ speed, isTimer }) => speed || isTimer || cancelledAt === undefined
+      )
       now = Math.min(until, ...running.map(({ due = until }) => due))
       for (const wait of running) if (wait.due === now) end(wait)
       await settle()

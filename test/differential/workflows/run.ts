@@ -28,7 +28,10 @@ export async function compareRuns(seed: number, plant = (code: string) => code):
     return Response.json({})
   }
   const options = { nodes: 1, n: 1, story: false, seed: `${seed}`, cacheLoss: 0.3 }
-  await using network = await createTestNetwork({ ...options, servers: { 'https://out.test': serve } })
+  await using network = await createTestNetwork({
+    ...options,
+    servers: { 'https://out.test': serve }
+  })
   const node = network.nodes[0] as TestNode
   await node.classes.deploy('log', { code: LOG })
   await node.classes.deploy('flow', { code: plant(await classCode(sourceOf(programs))) })
@@ -42,7 +45,9 @@ export async function compareRuns(seed: number, plant = (code: string) => code):
     const inFlight = unanswered.splice(0)
     for (const { program, run } of runs)
       for (const [at, name] of (program.inputs[tick] ?? []).entries()) {
-        await (name === 'cancel' ? run.cancel() : run.signal(name, `${name}${tick}.${at}`)).catch(unlessEnded)
+        await (name === 'cancel' ? run.cancel() : run.signal(name, `${name}${tick}.${at}`)).catch(
+          unlessEnded
+        )
       }
     for (const [due, ms] of Object.entries(ANSWER_MS)) {
       await reach(tick * TICK_MS + ms)
@@ -54,7 +59,11 @@ export async function compareRuns(seed: number, plant = (code: string) => code):
   for (const { program, at, run } of runs) {
     const { state, endedAt, cleanupError } = await run.status()
     const calls = await node.object<{ all(): string[] }>('log', `${at}`).all()
-    const seen = { state: endedAt ? state : 'open', calls: calls.sort(), requests: requests[at]?.sort() }
+    const seen = {
+      state: endedAt ? state : 'open',
+      calls: calls.sort(),
+      requests: requests[at]?.sort()
+    }
     const [halley, reference] = [{ ...seen, cleanupError }, await expected(program)].map((one) =>
       JSON.stringify(one)
     )

@@ -3,12 +3,16 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { compareRuns } from './run.ts'
 
-for (const seed of [0, 3]) test(`Halley and the reference agree with seed ${seed}`, () => compareRuns(seed))
+for (const seed of [0, 3])
+  test(`Halley and the reference agree with seed ${seed}`, () => compareRuns(seed))
 
 /** Each changes the bundle, and names one of those seeds that reveals it. */
 const PLANTED: Record<string, [seed: number, plant: (code: string) => string]> = {
   'takes no task for cleanup': [0, (code) => code.replaceAll('comet.cleanup(', '(task=>task())(')],
-  'lets a lost wait listen': [3, (code) => code.replaceAll(/comet\.receive\("\w"\)/g, '$&.then(v=>v)')]
+  'lets a lost wait listen': [
+    3,
+    (code) => code.replaceAll(/comet\.receive\("\w"\)/g, '$&.then(v=>v)')
+  ]
 }
 
 for (const [name, [seed, plant]] of Object.entries(PLANTED))

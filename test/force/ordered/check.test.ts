@@ -42,7 +42,11 @@ for (const [what, check, wrong] of [
   ['a list with a discarded change', 'nothing else', seen('x', 'read', 2, 20, { ids: ['a', 'y'] })],
   ['a stale read', 'real time', seen('x', 'read', 1, 20)],
   ['a refusal without a cause', 'real time', seen('x', 'refused', 2, 1)],
-  ['a revision that was issued before', 'growing revisions', seen('x', 'changed', 3, 20, { revision: 12 })]
+  [
+    'a revision that was issued before',
+    'growing revisions',
+    seen('x', 'changed', 3, 20, { revision: 12 })
+  ]
 ] as const)
   test(`${what} is found`, () => {
     const found = checkOrder([...RIGHT, wrong]).map((violation) => violation.check)

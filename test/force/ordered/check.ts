@@ -46,7 +46,8 @@ const CHECKS: Readonly<Record<string, Check>> = {
     const changes = changesOf(answers)
     for (const seen of answers) {
       const winner = changes.get(seen.count)
-      if (seen.did === 'changed' && winner?.id !== seen.id) yield `${show(winner)}, and ${show(seen)}`
+      if (seen.did === 'changed' && winner?.id !== seen.id)
+        yield `${show(winner)}, and ${show(seen)}`
     }
   },
 
@@ -78,7 +79,8 @@ const CHECKS: Readonly<Record<string, Check>> = {
     const changes = changesOf(answers)
     for (const seen of answers.filter(({ did }) => did !== 'refused')) {
       const before = changes.get(seen.count - 1)
-      if (!((seen.revision ?? 0) > (before?.revision ?? 0))) yield `${show(before)}, and then ${show(seen)}`
+      if (!((seen.revision ?? 0) > (before?.revision ?? 0)))
+        yield `${show(before)}, and then ${show(seen)}`
     }
   }
 }

@@ -97,7 +97,12 @@ export class Clients {
     await Promise.all(this.#open)
   }
 
-  async #send(node: string, request: Request, id: string, startedAt: number): Promise<Answer | undefined> {
+  async #send(
+    node: string,
+    request: Request,
+    id: string,
+    startedAt: number
+  ): Promise<Answer | undefined> {
     const { key, method, query = '', headers, body, shows } = request
     const http = this.#nodes.http(node)
     if (http === undefined) return undefined
@@ -106,7 +111,9 @@ export class Clients {
     const received = await fetch(`${http}/v1/ordered/${key}${query}`, {
       method,
       headers: { ...headers, ...(isRead ? {} : { 'idempotency-key': `${key}.${id}` }) },
-      ...(body === undefined ? {} : { body: new Blob([JSON.stringify(body)], { type: 'application/json' }) }),
+      ...(body === undefined
+        ? {}
+        : { body: new Blob([JSON.stringify(body)], { type: 'application/json' }) }),
       signal: AbortSignal.timeout(ATTEMPT_MS)
     })
       .then(async (response) => ({ response, text: await response.text() }))
@@ -115,10 +122,12 @@ export class Clients {
     const { status, headers: told } = received.response
     const { value, revision, error } = JSON.parse(received.text)
     if (status >= 500 || status === 429) return void count(this.failures, reasonOf(error))
-    if (status !== 200 && status !== 412) throw new Error(`${method} ${key} at ${node}: ${received.text}`)
+    if (status !== 200 && status !== 412)
+      throw new Error(`${method} ${key} at ${node}: ${received.text}`)
     const answer = { status, etag: told.get('etag') ?? '', value }
     const times = { startedAt: isRead ? sentAt : startedAt, endedAt: performance.now() }
-    if (shows !== undefined) this.history.push({ key, id, node, revision, ...times, ...shows(answer) })
+    if (shows !== undefined)
+      this.history.push({ key, id, node, revision, ...times, ...shows(answer) })
     return answer
   }
 }
@@ -137,7 +146,11 @@ export interface Use {
 }
 
 const readCount: Use['read'] = (clients, key) =>
-  clients.ask({ key, method: 'GET', shows: ({ value }) => ({ did: 'read', count: value as number }) })
+  clients.ask({
+    key,
+    method: 'GET',
+    shows: ({ value }) => ({ did: 'read', count: value as number })
+  })
 
 const changedTo = ({ value }: Answer) => ({ did: 'changed', count: value as number }) as const
 
@@ -162,14 +175,20 @@ export const USES: Readonly<Record<string, Use>> = {
     change(clients, key) {
       const id = clients.newId()
       const headers = { 'halley-update': 'true' }
-      return clients.ask({ key, method: 'PUT', headers, body: { value: { id } }, shows: changedTo }, id)
+      return clients.ask(
+        { key, method: 'PUT', headers, body: { value: { id } }, shows: changedTo },
+        id
+      )
     }
   },
 
   tickets: {
-    first: { code: 'export default { n: 0, onGet({ payload }) { return payload ? ++this.n : this.n } }' },
+    first: {
+      code: 'export default { n: 0, onGet({ payload }) { return payload ? ++this.n : this.n } }'
+    },
     read: readCount,
-    change: (clients, key) => clients.ask({ key, method: 'GET', query: '?payload=true', shows: changedTo })
+    change: (clients, key) =>
+      clients.ask({ key, method: 'GET', query: '?payload=true', shows: changedTo })
   },
 
   counter: {

@@ -28,14 +28,19 @@ const THINK_MS = 400
 /** Faults outlast an election, and some the time after which the overlay replaces a silent member. */
 const LASTS_MS = [5_000, 5_000, 8_000, 8_000, 20_000]
 
-export async function runOrdered(cluster: Cluster, settings: OrderedSettings): Promise<Violation[]> {
+export async function runOrdered(
+  cluster: Cluster,
+  settings: OrderedSettings
+): Promise<Violation[]> {
   const { seed, say } = settings
   const prng = createPrng(seed)
   const clients = new Clients(cluster, prng.fork('nodes'))
   const objects = Object.entries(USES).flatMap(([name, use]) =>
     Array.from({ length: KEYS }, (_, at) => ({ key: `${name}-${seed}-${at}`, use }))
   )
-  await Promise.all(objects.map(({ key, use }) => clients.ask({ key, method: 'PUT', body: use.first })))
+  await Promise.all(
+    objects.map(({ key, use }) => clients.ask({ key, method: 'PUT', body: use.first }))
+  )
   let isOver = false
   const work = async ({ key, use }: (typeof objects)[number], dice: Prng): Promise<void> => {
     while (!isOver) {
@@ -44,7 +49,9 @@ export async function runOrdered(cluster: Cluster, settings: OrderedSettings): P
     }
   }
   const working = objects.flatMap((object) =>
-    Array.from({ length: CLIENTS_PER_KEY }, (_, at) => work(object, prng.fork(`${object.key} ${at}`)))
+    Array.from({ length: CLIENTS_PER_KEY }, (_, at) =>
+      work(object, prng.fork(`${object.key} ${at}`))
+    )
   )
   const episodes: Episode[] = []
   const inject = async (): Promise<void> => {
@@ -76,11 +83,16 @@ export async function runOrdered(cluster: Cluster, settings: OrderedSettings): P
   return violations
 }
 
-function* schedule({ names }: Cluster, { forMs, faults }: OrderedSettings, prng: Prng): Generator<Fault> {
+function* schedule(
+  { names }: Cluster,
+  { forMs, faults }: OrderedSettings,
+  prng: Prng
+): Generator<Fault> {
   const until = performance.now() + forMs
   let deck: Fault[] = []
   while (performance.now() < until) {
-    if (deck.length === 0) deck = drawFaults(prng, faults, [...ORDERED_FAULTS, ...slowDiskFaults('ordered')])
+    if (deck.length === 0)
+      deck = drawFaults(prng, faults, [...ORDERED_FAULTS, ...slowDiskFaults('ordered')])
     const fault = deck.pop()
     if (fault === undefined) break
     const min = fault.min < 1_000 ? fault.min : prng.pick(LASTS_MS)

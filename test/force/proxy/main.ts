@@ -1,6 +1,12 @@
 // The process that runs the fault-injecting TCP proxies. Each node has a port on loopback, and each direction between two nodes has its own
 // link conditions (weather.ts).
-import { type AddressInfo, createConnection, createServer, type Server, type Socket } from 'node:net'
+import {
+  type AddressInfo,
+  createConnection,
+  createServer,
+  type Server,
+  type Socket
+} from 'node:net'
 import { createPrng } from '@halley/model'
 import { dialler } from './dialler.ts'
 import { Pipe } from './pipe.ts'
@@ -42,13 +48,15 @@ async function obey(order: Order): Promise<number | undefined> {
       nodes.set(order.name, order)
       return undefined
     case 'weather':
-      for (const from of order.from) for (const to of order.to) weathers.set(`${from} ${to}`, order.weather)
+      for (const from of order.from)
+        for (const to of order.to) weathers.set(`${from} ${to}`, order.weather)
       for (const route of [...routes]) route.wake()
       return undefined
     case 'break':
       for (const { from, to, dialled } of [...routes]) {
         const isMeant = order.from.includes(from) && order.to.includes(to)
-        if (isMeant || (order.from.includes(to) && order.to.includes(from))) dialled.resetAndDestroy()
+        if (isMeant || (order.from.includes(to) && order.to.includes(from)))
+          dialled.resetAndDestroy()
       }
       return undefined
   }

@@ -46,7 +46,10 @@ export class Pipe {
   }
 
   #take(what: Piece['what']): void {
-    this.#lastDueMs = Math.max(this.#lastDueMs, performance.now() + wayMs(this.#weather(), this.#prng))
+    this.#lastDueMs = Math.max(
+      this.#lastDueMs,
+      performance.now() + wayMs(this.#weather(), this.#prng)
+    )
     this.#pieces.push({ dueMs: this.#lastDueMs, what })
     if (typeof what !== 'string') this.#held += what.length
     if (this.#held > HELD_BYTES) this.#source.pause()

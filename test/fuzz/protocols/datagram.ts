@@ -1,6 +1,10 @@
 // Lookups by datagram: odd questions, both outside and inside their encryption.
 import { peerIdFromString } from '@libp2p/peer-id'
-import { KEY_BYTES, staticKeyOf, writeQuestion } from '../../../packages/dht/network/src/datagrams/noise.ts'
+import {
+  KEY_BYTES,
+  staticKeyOf,
+  writeQuestion
+} from '../../../packages/dht/network/src/datagrams/noise.ts'
 import {
   encodeQuestion,
   PACKET_BYTES,
@@ -20,7 +24,10 @@ export const datagram: Prepare = ({ setup }, peers) => ({
   async talk(turn, node) {
     const { random, place } = turn
     const connection = await dialTo(turn, node, await peers.stranger(turn))
-    const greeting = await Wire.over(turn, await streamOn(turn, connection, HANDSHAKE_PROTOCOL)).readFrame()
+    const greeting = await Wire.over(
+      turn,
+      await streamOn(turn, connection, HANDSHAKE_PROTOCOL)
+    ).readFrame()
     const { id, name } = JSON.parse(String(greeting))
     const staticKey = staticKeyOf(peerIdFromString(node.id).publicKey!.raw)
     const terms = { prologue: prologueOf(id, name), psk: new Uint8Array(KEY_BYTES), staticKey }
@@ -38,7 +45,8 @@ export const datagram: Prepare = ({ setup }, peers) => ({
         withHeader(terms, damaged(random, message)),
         bytes(random, PACKET_BYTES)
       ]
-      for (const packet of [...odd, valid, valid]) udp.send(turn, packet, endpointOf(node.addresses[0]!))
+      for (const packet of [...odd, valid, valid])
+        udp.send(turn, packet, endpointOf(node.addresses[0]!))
     }
     if (setup.placement !== 'xor') return
     await udp.next(turn, ({ length }) => length === PACKET_BYTES)

@@ -44,7 +44,10 @@ async function introduce(turn: Turn, wire: Wire): Promise<void> {
   turn.reached('introduction')
   if (place.isSealed && random.chance(0.7))
     return wire.writeFrame(
-      rarelyDamaged(random, Buffer.from(json(random, odd(random, { ...rest, addresses, observed }))))
+      rarelyDamaged(
+        random,
+        Buffer.from(json(random, odd(random, { ...rest, addresses, observed })))
+      )
     )
   const agent = random.pick([rest.agent, rest.agent, '', 'halley/9 forms/99', null])
   wire.writeFrame(Buffer.from(JSON.stringify({ ...rest, agent, addresses: [], observed })))
@@ -59,7 +62,11 @@ interface Part {
 }
 
 /** Answers the node's greeting with the same terms, or with a mutation of them. */
-export async function meet(turn: Turn, wire: Wire, { host, connection, side, isOdd }: Part): Promise<void> {
+export async function meet(
+  turn: Turn,
+  wire: Wire,
+  { host, connection, side, isOdd }: Part
+): Promise<void> {
   const { random } = turn
   const say = (message: unknown): string => {
     const text = isOdd

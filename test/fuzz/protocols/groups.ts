@@ -1,10 +1,16 @@
 // The messages about groups of ordered objects, which travel in the message `ordered` (node.ts sends it). The fuzzer invites the node into
 // groups, learns its members from the answers, and then plays their leader, their follower and their client.
 import { encodeValue, type Message, orderedKey, type Prng } from '@halley/model'
-import type { GroupMessage, GroupMessageBody } from '../../../packages/ordered/order/src/group-messages.ts'
+import type {
+  GroupMessage,
+  GroupMessageBody
+} from '../../../packages/ordered/order/src/group-messages.ts'
 import { NONCE_DIGITS } from '../../../packages/ordered/order/src/raft/members.ts'
 import type { RaftMessage } from '../../../packages/ordered/order/src/raft/messages.ts'
-import { decodePacket, encodePackets } from '../../../packages/ordered/order/src/wire/group-messages.ts'
+import {
+  decodePacket,
+  encodePackets
+} from '../../../packages/ordered/order/src/wire/group-messages.ts'
 import { savedRequests } from '../../../packages/ordered/order/test/odd-messages.ts'
 import { bytes, odd, rarelyDamaged } from '../odd.ts'
 import type { Turn } from '../session.ts'
@@ -41,7 +47,8 @@ export class GroupMessages {
       const { type, group, epoch } = message
       turn.reached(type === 'raft' ? message.rpc.type : type)
       if (type === 'joined') this.#groups.set(group, { epoch, member: message.member, term: 1 })
-      if (type === 'raft') this.#groups.set(group, { epoch, member: message.from, term: message.rpc.term })
+      if (type === 'raft')
+        this.#groups.set(group, { epoch, member: message.from, term: message.rpc.term })
       if (type === 'raft' && message.rpc.type === 'appended') this.#unled.delete(group)
       else if (type === 'joined' || type === 'raft') this.#unled.add(group)
     }
@@ -55,8 +62,14 @@ export class GroupMessages {
     const { epoch = 0, member = NONCE + nodeId, term = 1 } = this.#groups.get(group) ?? {}
     if (isHeartbeat) {
       const rpc = { ...HEARTBEAT, term }
-      const messages = [{ type: 'raft', from: NONCE + self, to: member, rpc, group, epoch } as const]
-      return { type: 'ordered', id: 0, body: encodePackets({ groupSet: this.#groupSet, messages })[0]! }
+      const messages = [
+        { type: 'raft', from: NONCE + self, to: member, rpc, group, epoch } as const
+      ]
+      return {
+        type: 'ordered',
+        id: 0,
+        body: encodePackets({ groupSet: this.#groupSet, messages })[0]!
+      }
     }
     for (;;) {
       const message: GroupMessage = {
@@ -65,7 +78,10 @@ export class GroupMessages {
         epoch
       }
       try {
-        const [body] = encodePackets({ groupSet: this.#groupSet, messages: [odd(random, message, true)] })
+        const [body] = encodePackets({
+          groupSet: this.#groupSet,
+          messages: [odd(random, message, true)]
+        })
         if (body !== undefined) return { type: 'ordered', id: 0, body: rarelyDamaged(random, body) }
       } catch {
         // The encoder refuses most mutations, so another one is drawn.
@@ -90,7 +106,16 @@ function samples(random: Prng, self: string, member: string, term: number): Grou
     { type: 'voted', term, ballot, isGranted: true },
     // It is accepted only if member, epoch and term are right and the mutation is harmless, so it is drawn more often.
     ...Array<RaftMessage>(5).fill({ ...HEARTBEAT, term, entries, commit: index, round }),
-    { type: 'append', term, previous: last, entries, commit: index, shared: index, round, pace: 'busy' },
+    {
+      type: 'append',
+      term,
+      previous: last,
+      entries,
+      commit: index,
+      shared: index,
+      round,
+      pace: 'busy'
+    },
     { type: 'appended', term, index, round },
     { type: 'mismatch', term, previous: index, hint: 0, round },
     {
@@ -145,6 +170,10 @@ function samples(random: Prng, self: string, member: string, term: number): Grou
     },
     { type: 'ask', ...query, query: { kind: 'resend', sends: savedRequests() } },
     { type: 'ask', ...query, query: { kind: 'watch', key, revision: index } },
-    { type: 'ask', ...query, query: { kind: 'list', prefix: '', after: '', limit: 10, withRecords: true } }
+    {
+      type: 'ask',
+      ...query,
+      query: { kind: 'list', prefix: '', after: '', limit: 10, withRecords: true }
+    }
   ]
 }

@@ -5,7 +5,17 @@ import { setImmediate } from 'node:timers/promises'
 import { wallMs } from '@halley/clock'
 import { encodeContext, type Prng } from '@halley/model'
 import { keyIn, SOURCES, VALUES } from '../objects.ts'
-import { bytes, fieldsOf, isRecord, json, odd, oddNumber, oddText, rarelyDamaged, textOf } from '../odd.ts'
+import {
+  bytes,
+  fieldsOf,
+  isRecord,
+  json,
+  odd,
+  oddNumber,
+  oddText,
+  rarelyDamaged,
+  textOf
+} from '../odd.ts'
 import type { Prepare, Turn } from '../session.ts'
 import { type Target, TOKENS } from '../target.ts'
 import { endpointOf, Wire } from '../wire.ts'
@@ -32,7 +42,11 @@ export const http: Prepare = ({ setup }) => ({
         ? upgrade(random)
         : requestTo(turn, node, 0.6)
       const token = tokenFor(random, node, path)
-      const own = { Host: `${at.host}:${at.port}`, Authorization: token && `Bearer ${token}`, ...headers }
+      const own = {
+        Host: `${at.host}:${at.port}`,
+        Authorization: token && `Bearer ${token}`,
+        ...headers
+      }
       return requestBytes(random, { method, path, headers: own, body })
     })
     await exchange(turn, Wire.to(turn, at, node.ca), requests, ([, status], number) => {
@@ -62,7 +76,10 @@ export async function exchange(
 
 /** Plain HTTP and broken records at the port of HTTPS. */
 async function brokenTls({ random }: Turn, wire: Wire): Promise<void> {
-  const hello = Buffer.concat([Buffer.from('1603010040' + '0100003c0303', 'hex'), bytes(random, 58)])
+  const hello = Buffer.concat([
+    Buffer.from('1603010040' + '0100003c0303', 'hex'),
+    bytes(random, 58)
+  ])
   wire.write(rarelyDamaged(random, random.pick([hello, Buffer.from('GET / HTTP/1.1\r\n\r\n')])))
   await wire.read(1)
 }
@@ -112,9 +129,13 @@ const COMMON_HEADERS: Fields = {
 
 export function requestBytes(random: Prng, { method, path, headers, body }: Request): Buffer {
   const isCode = isRecord(body) && typeof body.code === 'string' && random.chance(0.3)
-  const content = Buffer.from(body === undefined ? '' : isCode ? String(body.code) : json(random, body))
+  const content = Buffer.from(
+    body === undefined ? '' : isCode ? String(body.code) : json(random, body)
+  )
   const isChunked = body !== undefined && random.chance(0.15)
-  const framing = isChunked ? { 'Transfer-Encoding': 'chunked' } : { 'Content-Length': content.length }
+  const framing = isChunked
+    ? { 'Transfer-Encoding': 'chunked' }
+    : { 'Content-Length': content.length }
   const type = isCode ? 'text/javascript' : 'application/json'
   const all = {
     ...headers,
@@ -126,17 +147,24 @@ export function requestBytes(random: Prng, { method, path, headers, body }: Requ
     `${random.chance(0.07) ? random.pick(METHODS) : method} ${path} HTTP/${random.chance(0.03) ? '1.0' : '1.1'}`,
     ...fieldsOf(random, fields ?? {}).map(([name, value]) => `${name}: ${textOf(value)}`)
   ]
-  const [before, after] = isChunked ? [`${content.length.toString(16)}\r\n`, '\r\n0\r\n\r\n'] : ['', '']
+  const [before, after] = isChunked
+    ? [`${content.length.toString(16)}\r\n`, '\r\n0\r\n\r\n']
+    : ['', '']
   const head = `${lines.join('\r\n')}\r\n\r\n${before}`
   return rarelyDamaged(random, Buffer.concat([Buffer.from(head), content, Buffer.from(after)]))
 }
 
 // ── routes ──
 
-const SECTIONS = ['docs/reference/http-api.md', 'packages/interfaces/gateway/operator-api.md'].flatMap(
-  (page) => readFileSync(new URL(`../../../${page}`, import.meta.url), 'utf8').split(/^## /m)
+const SECTIONS = [
+  'docs/reference/http-api.md',
+  'packages/interfaces/gateway/operator-api.md'
+].flatMap((page) =>
+  readFileSync(new URL(`../../../${page}`, import.meta.url), 'utf8').split(/^## /m)
 )
-const COMMON = SECTIONS.filter((section) => section.startsWith('Common parameters')).flatMap(parametersIn)
+const COMMON = SECTIONS.filter((section) => section.startsWith('Common parameters')).flatMap(
+  parametersIn
+)
 
 /** The routes and their parameters, from the reference that is generated from the gateway. So new ones are fuzzed, too. */
 const ROUTES = SECTIONS.flatMap((section) => {
@@ -172,19 +200,27 @@ const USUAL: Readonly<Record<string, number>> = { value: 0.9, key: 0.8, code: 0.
 /** @param forObjects the share of requests that go to the routes of objects */
 export function requestTo(turn: Turn, node: Target, forObjects: number): Request {
   const { random } = turn
-  const { method, pattern, parameters } = random.pick(random.chance(forObjects) ? OBJECT_ROUTES : ROUTES)
+  const { method, pattern, parameters } = random.pick(
+    random.chance(forObjects) ? OBJECT_ROUTES : ROUTES
+  )
   const key = keyIn(turn)
   const fieldsIn = (wanted: string): Fields => {
     const chosen = parameters.filter(
       ({ name, part }) => part === wanted && random.chance(USUAL[name] ?? 0.15)
     )
-    const fields = Object.fromEntries(chosen.map(({ name }) => [name, plausible(random, name, key, node)]))
+    const fields = Object.fromEntries(
+      chosen.map(({ name }) => [name, plausible(random, name, key, node)])
+    )
     return chosen.length > 0 && random.chance(0.5) ? (odd(random, fields) ?? {}) : fields
   }
   const query = fieldsOf(random, fieldsIn('query')).map(
     ([name, value]) => `${name}=${escaped(textOf(value))}`
   )
-  const named = random.chance(0.9) ? key : random.chance(0.7) ? escaped(oddText(random)) : oddText(random)
+  const named = random.chance(0.9)
+    ? key
+    : random.chance(0.7)
+      ? escaped(oddText(random))
+      : oddText(random)
   const path = pattern.replace(/\{\w+\}/g, (part) =>
     part === '{class}' && random.chance(0.8) ? 'seats' : named
   )

@@ -2,7 +2,11 @@
 // peer has moved or offers to part, and connections that end, after which the node dials.
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { multiaddr } from '@multiformats/multiaddr'
-import { KAD_PROTOCOL, MOVED_PROTOCOL, PARTING_PROTOCOL } from '../../../packages/dht/network/src/protocol.ts'
+import {
+  KAD_PROTOCOL,
+  MOVED_PROTOCOL,
+  PARTING_PROTOCOL
+} from '../../../packages/dht/network/src/protocol.ts'
 import { endpointOf } from '../../../packages/dht/network/src/reach/own-networks.ts'
 import { bytes, fieldsOf, isRecord, odd, rarelyDamaged, textOf } from '../odd.ts'
 import { addressOf, type Host } from '../peers.ts'
@@ -68,7 +72,9 @@ export const libp2p: Prepare = async ({ place }, peers) => {
           wire.write(rarelyDamaged(random, Buffer.concat([Buffer.of(0, 32), bytes(random, 32)])))
           await wire.read(100)
           turn.reached('handshake')
-          wire.write(Buffer.concat([Buffer.of(0, 168), bytes(random, random.pick([1, 168, 70_000]))]))
+          wire.write(
+            Buffer.concat([Buffer.of(0, 168), bytes(random, random.pick([1, 168, 70_000]))])
+          )
           await wire.ended()
         },
         async () => {

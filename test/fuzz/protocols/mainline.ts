@@ -20,7 +20,9 @@ const METHODS = [
 
 export const mainline: Prepare = async (session) => {
   const { place } = session
-  const sockets = await Promise.all([0, 1, 2, 3, 4, 5, 6, 7].map((number) => Udp.open(place.hostOf(number))))
+  const sockets = await Promise.all(
+    [0, 1, 2, 3, 4, 5, 6, 7].map((number) => Udp.open(place.hostOf(number)))
+  )
   const idOf = (udp: Udp) =>
     createHash('sha1')
       .update(`${sockets.indexOf(udp)}`)
@@ -50,7 +52,12 @@ export const mainline: Prepare = async (session) => {
   // The fuzzer's members are homes of the swarms, so most requests for a token fail. A socket keeps its last one, as clients do.
   const tokens = new Map<Udp, unknown>()
   return {
-    flags: ['--bittorrent', `${place.host}:0`, '--bittorrent-bootstrap', `${entry.host}:${entry.port}`],
+    flags: [
+      '--bittorrent',
+      `${place.host}:0`,
+      '--bittorrent-bootstrap',
+      `${entry.host}:${entry.port}`
+    ],
     marks: [...METHODS, 'item', 'error', 'asks ping', 'asks find_node'],
     turns: 16,
     async talk(turn, node) {
@@ -60,7 +67,10 @@ export const mainline: Prepare = async (session) => {
       for (const q of [first, ...Array.from({ length: 6 }, () => random.pick(METHODS))] as const) {
         const token = tokens.get(udp)
         const t = bytes(random, 4)
-        const a = { id: random.chance(0.8) ? idOf(udp) : bytes(random, 20), ...argumentsOf(turn, q, token) }
+        const a = {
+          id: random.chance(0.8) ? idOf(udp) : bytes(random, 20),
+          ...argumentsOf(turn, q, token)
+        }
         const query = { a, q, ro: random.chance(0.1) ? 1 : undefined, t, y: 'q' }
         const sent = random.chance(0.1)
           ? odd(random, query)
@@ -104,9 +114,20 @@ function argumentsOf(turn: Turn, method: (typeof METHODS)[number], token: unknow
       const v = bencode(random, odd(random, { list: [1, 'two'], text: 'x' }))
       if (random.chance(0.3)) return { token, v: new Bencoded(v) }
       const seq = random.chance(0.7) ? random.below(100) : oddNumber(random)
-      const signed = Buffer.concat([Buffer.from(`4:salt1:${salt}3:seq${bencode(random, seq)}1:v`), v])
+      const signed = Buffer.concat([
+        Buffer.from(`4:salt1:${salt}3:seq${bencode(random, seq)}1:v`),
+        v
+      ])
       const cas = random.chance(0.2) ? oddNumber(random) : undefined
-      return { cas, k: PUBLIC_KEY, salt, seq, sig: sign(null, signed, USER), token, v: new Bencoded(v) }
+      return {
+        cas,
+        k: PUBLIC_KEY,
+        salt,
+        seq,
+        sig: sign(null, signed, USER),
+        token,
+        v: new Bencoded(v)
+      }
     }
   }
 }
@@ -127,9 +148,14 @@ class Bencoded {
 /** Bencode that the package's encoder would refuse to write: with repeated keys, and with any number. */
 function bencode(random: Prng, value: unknown): Buffer {
   const between = (kind: string, items: readonly unknown[]) =>
-    Buffer.concat([Buffer.from(kind), ...items.map((item) => bencode(random, item)), Buffer.from('e')])
+    Buffer.concat([
+      Buffer.from(kind),
+      ...items.map((item) => bencode(random, item)),
+      Buffer.from('e')
+    ])
   if (value instanceof Bencoded) return value.bytes
-  if (typeof value === 'number') return Buffer.from(`i${Number.isInteger(value) ? BigInt(value) : value}e`)
+  if (typeof value === 'number')
+    return Buffer.from(`i${Number.isInteger(value) ? BigInt(value) : value}e`)
   if (Array.isArray(value)) return between('l', value)
   if (isRecord(value))
     return between(

@@ -1,7 +1,14 @@
 // The protocol between nodes: every type of message, sent unasked, and as the answer to the node's own questions. The node asks because
 // the fuzzer's hosts are homes of the keys that HTTP clients use meanwhile.
 import { wallMs } from '@halley/clock'
-import { decodeMessage, encodeMessage, type Member, type Message, ModelError, sha256 } from '@halley/model'
+import {
+  decodeMessage,
+  encodeMessage,
+  type Member,
+  type Message,
+  ModelError,
+  sha256
+} from '@halley/model'
 import { MESSAGES } from '../../../packages/dht/model/test/messages.ts'
 import { record } from '../../../packages/dht/model/test/words.ts'
 import { HALLEY_PROTOCOL, LARGE_PROTOCOL } from '../../../packages/dht/network/src/protocol.ts'
@@ -18,8 +25,13 @@ type Type = Message['type']
 /** The codec's tests have a message of each type and form. Writes are added, because what they store is met again by later requests. */
 const SAMPLES: readonly Message[] = [
   ...MESSAGES.map(([, message]) => message),
-  ...['{a1} a1=x!get', '{b2} b2=x!get/3.2.2', '{a2 b1} a2=x!get b1=y!get', '{a3 c1@900} a3=x c1=†'].flatMap(
-    (text) => Array<Message>(3).fill({ type: 'write', id: 1, key: 'k', record: record(text) })
+  ...[
+    '{a1} a1=x!get',
+    '{b2} b2=x!get/3.2.2',
+    '{a2 b1} a2=x!get b1=y!get',
+    '{a3 c1@900} a3=x c1=†'
+  ].flatMap((text) =>
+    Array<Message>(3).fill({ type: 'write', id: 1, key: 'k', record: record(text) })
   )
 ]
 
@@ -80,7 +92,8 @@ export const node: Prepare = async (session, peers) => {
   function send(turn: Turn, wire: Wire, valid: Message, isOdd: boolean): void {
     const { random, place } = turn
     // Members have addresses.
-    if (!isOdd || (!place.isSealed && 'members' in valid)) return wire.writeFrame(encodeMessage(valid), valid)
+    if (!isOdd || (!place.isSealed && 'members' in valid))
+      return wire.writeFrame(encodeMessage(valid), valid)
     // The encoder and the decoder refuse most mutations. Those that pass both are the ones that reach the cores.
     for (;;) {
       const intact = encoded(odd(random, valid, true))
@@ -136,7 +149,11 @@ export const node: Prepare = async (session, peers) => {
     ]
     const anyId = () => random.pick([...memberIds, nodeId || GHOST, GHOST])
     const members = peers.steady.map((member) => ({
-      ...{ id: member.peerId.toString(), status: random.chance(0.9) ? 'joined' : 'left', weight: 1 },
+      ...{
+        id: member.peerId.toString(),
+        status: random.chance(0.9) ? 'joined' : 'left',
+        weight: 1
+      },
       ...{ stamp: session.round + 1, zone: 'a', addresses: [addressOf(member)] }
     }))
     const fits: Readonly<Record<string, (value: unknown) => unknown>> = {
@@ -158,7 +175,9 @@ export const node: Prepare = async (session, peers) => {
             : code,
       siblings: (siblings) =>
         (fit(siblings) as object[]).map((one) =>
-          'code' in one && random.chance(0.5) ? { ...one, timers, expiresAt: wallMs() + 60_000 } : one
+          'code' in one && random.chance(0.5)
+            ? { ...one, timers, expiresAt: wallMs() + 60_000 }
+            : one
         ),
       hint: anyId,
       coordinator: anyId,
@@ -178,16 +197,31 @@ export const node: Prepare = async (session, peers) => {
       if (!isRecord(value)) return value
       const fields = Object.entries(value)
       return Object.fromEntries(
-        fields.map(([name, field]) => [name, (Object.hasOwn(fits, name) ? fits[name]! : fit)(field)])
+        fields.map(([name, field]) => [
+          name,
+          (Object.hasOwn(fits, name) ? fits[name]! : fit)(field)
+        ])
       )
     }
     return fit(sample) as Message
   }
 
-  for (const protocol of [HALLEY_PROTOCOL, LARGE_PROTOCOL]) await peers.answer('node', protocol, serve)
+  for (const protocol of [HALLEY_PROTOCOL, LARGE_PROTOCOL])
+    await peers.answer('node', protocol, serve)
   return {
     marks: [
-      ...['response', 'record', 'stored', 'pong', 'known', 'present', 'failed', 'read', 'write', 'ping'],
+      ...[
+        'response',
+        'record',
+        'stored',
+        'pong',
+        'known',
+        'present',
+        'failed',
+        'read',
+        'write',
+        'ping'
+      ],
       ...['found', 'joined', 'appended', 'answer'],
       ...(session.protocols.includes('http') ? ['request'] : []),
       ...(session.setup.placement === 'ring' ? ['gossip', 'gossiped'] : [])
@@ -212,7 +246,9 @@ export const node: Prepare = async (session, peers) => {
       if (wire === undefined) throw new Gone('no stream')
       for (let count = 0; count < 20; count++) {
         const isReplay = heard.length > 0 && random.chance(0.3)
-        const sample = isReplay ? random.pick(heard) : SAMPLES[(number * 20 + count) % SAMPLES.length]!
+        const sample = isReplay
+          ? random.pick(heard)
+          : SAMPLES[(number * 20 + count) % SAMPLES.length]!
         const message =
           isReplay && !('members' in sample || 'caller' in sample)
             ? sample

@@ -58,7 +58,10 @@ export const punch: Prepare = async (session, peers) => {
       await udp.next(turn, (packet) => String(packet).startsWith('seen '))
       turn.reached('seen')
       if (number % 2 === 1)
-        return converse(turn, await peers.open(turn, node, PUNCH_PROTOCOL, await peers.borrow(turn)))
+        return converse(
+          turn,
+          await peers.open(turn, node, PUNCH_PROTOCOL, await peers.borrow(turn))
+        )
       const relayed = await relayedTo(turn, node)
       await converse(turn, Wire.over(turn, await streamOn(turn, relayed, PUNCH_PROTOCOL)))
     }
@@ -96,14 +99,22 @@ function sendUdx(turn: Turn, udp: Udp, to: Endpoint, id: number): void {
   const { random } = turn
   for (let sequence = 0; sequence < 10; sequence++) {
     const header = Buffer.alloc(20)
-    header.set([0xff, 1, random.pick([1, 1, 1, random.below(64)]), random.pick([0, 0, random.below(256)])])
+    header.set([
+      0xff,
+      1,
+      random.pick([1, 1, 1, random.below(64)]),
+      random.pick([0, 0, random.below(256)])
+    ])
     header.writeUInt32LE(id, 4)
     for (const [at, usual] of [
       [8, 65_536],
       [12, sequence],
       [16, 0]
     ] as const)
-      header.writeUInt32LE(random.chance(0.8) ? usual : random.pick([0, 1, 2 ** 31, 2 ** 32 - 1]), at)
+      header.writeUInt32LE(
+        random.chance(0.8) ? usual : random.pick([0, 1, 2 ** 31, 2 ** 32 - 1]),
+        at
+      )
     udp.send(turn, Buffer.concat([header, bytes(random, random.pick([0, 8, 100, 1_400]))]), to)
   }
 }
@@ -115,7 +126,10 @@ async function socketFor(turn: Turn): Promise<Udp> {
 }
 
 function packetOf(words: readonly unknown[]): Buffer {
-  return Buffer.from(words.map(textOf).join(' ').padEnd(PACKET_BYTES), 'latin1').subarray(0, PACKET_BYTES)
+  return Buffer.from(words.map(textOf).join(' ').padEnd(PACKET_BYTES), 'latin1').subarray(
+    0,
+    PACKET_BYTES
+  )
 }
 
 function oddPacket({ random }: Turn, [verb, ...rest]: readonly unknown[]): Buffer {

@@ -46,7 +46,10 @@ export const relay: Prepare = async ({ place, protocols }, peers) => {
       const { refusal } = await wire.hear()
       turn.reached(refusal === undefined ? 'accepted' : 'refusal')
       wire.write(
-        rarelyDamaged(random, Buffer.concat([HANDSHAKE, bytes(random, random.pick([32, 32, 300_000]))]))
+        rarelyDamaged(
+          random,
+          Buffer.concat([HANDSHAKE, bytes(random, random.pick([32, 32, 300_000]))])
+        )
       )
       await wire.read(1)
       turn.reached('to' in message ? 'relayed bytes' : 'handshake')

@@ -30,17 +30,31 @@ async function byHttp(turn: Turn, at: Endpoint): Promise<void> {
   const { random } = turn
   const requests = Array.from({ length: random.pick([1, 1, 3, 20]) }, () => {
     const announce = {
-      ...{ info_hash: infoHash(turn), peer_id: bytes(random, 20), port: 1 + random.below(1_000), key: 'k' },
-      ...{ left: random.below(2), numwant: 50, compact: random.below(2), no_peer_id: random.below(2) },
+      ...{
+        info_hash: infoHash(turn),
+        peer_id: bytes(random, 20),
+        port: 1 + random.below(1_000),
+        key: 'k'
+      },
+      ...{
+        left: random.below(2),
+        numwant: 50,
+        compact: random.below(2),
+        no_peer_id: random.below(2)
+      },
       event: random.pick(['started', 'stopped', 'completed', ''])
     }
     const scrape = { info_hash: [infoHash(turn), bytes(random, 20)].slice(random.below(2)) }
     const [path, fields] = random.chance(0.6) ? ['/announce', announce] : ['/scrape', scrape]
-    const query = fieldsOf(random, random.chance(0.3) ? fields : (odd(random, fields) ?? {})).flatMap(
-      ([name, values]) => [values].flat().map((value) => `${name}=${escaped(value)}`)
-    )
+    const query = fieldsOf(
+      random,
+      random.chance(0.3) ? fields : (odd(random, fields) ?? {})
+    ).flatMap(([name, values]) => [values].flat().map((value) => `${name}=${escaped(value)}`))
     const forwarded = {
-      'X-Forwarded-For': odd(random, random.pick(['203.0.113.9', '[2001:db8::1]:80', '::ffff:1.2.3.4']))
+      'X-Forwarded-For': odd(
+        random,
+        random.pick(['203.0.113.9', '[2001:db8::1]:80', '::ffff:1.2.3.4'])
+      )
     }
     // Most hosts are not the listed proxy, and what they forward is refused before it is parsed.
     const others = random.chance(0.05) ? upgrade(random).headers : random.chance(0.25) && forwarded
@@ -50,7 +64,9 @@ async function byHttp(turn: Turn, at: Endpoint): Promise<void> {
   const wire = Wire.to(turn, at)
   await exchange(turn, wire, requests, async () => {
     const [, first] = await wire.readUntil(/^d\d+:(complete|files|failure)/)
-    turn.reached(first === 'complete' ? 'HTTP announce' : first === 'files' ? 'HTTP scrape' : 'HTTP error')
+    turn.reached(
+      first === 'complete' ? 'HTTP announce' : first === 'files' ? 'HTTP scrape' : 'HTTP error'
+    )
   })
 }
 

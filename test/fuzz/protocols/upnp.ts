@@ -35,8 +35,10 @@ export const upnp: Prepare = async (session) => {
         controlURL: random.pick(['/control', `http://${ROUTER}:${PORT}/`])
       }
       if (request.method === 'GET') reply(turn, response, 200, { root: { service: [service] } })
-      else if (random.chance(0.5)) reply(turn, response, 200, { NewExternalIPAddress: '198.51.100.1' })
-      else reply(turn, response, 500, { errorCode: random.pick([718, 718, 725, oddNumber(random)]) })
+      else if (random.chance(0.5))
+        reply(turn, response, 200, { NewExternalIPAddress: '198.51.100.1' })
+      else
+        reply(turn, response, 500, { errorCode: random.pick([718, 718, 725, oddNumber(random)]) })
     })
   )
   await once(server.listen(PORT, ROUTER).unref(), 'listening')
@@ -55,10 +57,13 @@ export const upnp: Prepare = async (session) => {
 function reply(turn: Turn, response: ServerResponse, status: number, content: object): void {
   const { random } = turn
   const body = rarelyDamaged(random, Buffer.from(xml(odd(random, content))))
-  const way = random.chance(0.8) ? 'whole' : random.pick(['redirect', 'reset', 'silent', 'endless'] as const)
+  const way = random.chance(0.8)
+    ? 'whole'
+    : random.pick(['redirect', 'reset', 'silent', 'endless'] as const)
   turn.sent(`${status}, ${way}: ${body}`)
   if (way === 'redirect') response.writeHead(302, { location: '/description' }).end()
-  else if (way === 'reset') response.writeHead(status).write(body, () => response.socket?.resetAndDestroy())
+  else if (way === 'reset')
+    response.writeHead(status).write(body, () => response.socket?.resetAndDestroy())
   else if (way === 'whole') response.writeHead(status).end(body)
   else if (way === 'endless') {
     const more = () => response.write('<service>'.repeat(10_000))

@@ -41,7 +41,9 @@ export const websocket: Prepare = ({ setup }) => ({
     for (let answers = random.below(3 * requests); answers > 0; answers--) {
       const [head = 0, short = 0] = await wire.read(2)
       const long = await wire.read(short === 127 ? 8 : short === 126 ? 2 : 0)
-      const payload = await wire.read(short < 126 ? short : long.reduce((sum, byte) => sum * 256 + byte, 0))
+      const payload = await wire.read(
+        short < 126 ? short : long.reduce((sum, byte) => sum * 256 + byte, 0)
+      )
       if (head === (FINAL | CLOSE)) turn.reached('close')
       if (head !== (FINAL | TEXT)) continue
       const { status, more, body } = JSON.parse(String(payload))
@@ -73,5 +75,10 @@ function frame(first: number, payload: Buffer, length = payload.length): Buffer 
   const size = Buffer.alloc(8)
   size.writeBigUInt64BE(BigInt(length))
   const [short, long] = length < 126 ? [length, 0] : length < 65_536 ? [126, 2] : [127, 8]
-  return Buffer.concat([Buffer.of(first, 0x80 | short), size.subarray(8 - long), Buffer.alloc(4), payload])
+  return Buffer.concat([
+    Buffer.of(first, 0x80 | short),
+    size.subarray(8 - long),
+    Buffer.alloc(4),
+    payload
+  ])
 }

@@ -8,7 +8,10 @@ export function layOut(declaration: string): string[] {
   const alternatives = splitOutsideBrackets(body, / (?=\| )/g)
   if (declaration.length <= COLUMNS || head === undefined || alternatives.length === 1)
     return openBrackets(declaration, '')
-  return [head, ...alternatives.flatMap((text, at) => openBrackets(at === 0 ? `| ${text}` : text, '  '))]
+  return [
+    head,
+    ...alternatives.flatMap((text, at) => openBrackets(at === 0 ? `| ${text}` : text, '  '))
+  ]
 }
 
 /** Opens the longest pair of parentheses or braces, until each line fits or has none left. */
@@ -17,7 +20,10 @@ function openBrackets(text: string, indent: string): string[] {
   const [longest] = pairs.sort((a, b) => b[0].length - a[0].length)
   if (indent.length + text.length <= COLUMNS || longest === undefined) return [indent + text]
   const end = longest.index + longest[0].length
-  const items = splitOutsideBrackets(text.slice(longest.index, end).trim(), /(?<=[,;]) | (?=\| \{)/g)
+  const items = splitOutsideBrackets(
+    text.slice(longest.index, end).trim(),
+    /(?<=[,;]) | (?=\| \{)/g
+  )
   return [
     ...openBrackets(text.slice(0, longest.index), indent),
     ...items.flatMap((item) => openBrackets(item, `${indent}  `)),

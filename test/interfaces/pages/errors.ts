@@ -32,7 +32,13 @@ interface Explanation {
 
 type Table = Readonly<Record<string, Explanation>>
 
-const REQUESTS: readonly Table[] = [FAILURES, MODEL_ERRORS, LIBRARY_ERRORS, GATEWAY_ERRORS, SANDBOX_ERRORS]
+const REQUESTS: readonly Table[] = [
+  FAILURES,
+  MODEL_ERRORS,
+  LIBRARY_ERRORS,
+  GATEWAY_ERRORS,
+  SANDBOX_ERRORS
+]
 const COMMANDS: readonly Table[] = [CLI_ERRORS, LAB_ERRORS, SOURCE_ERRORS]
 const CLIENT: readonly Table[] = [CLIENT_ERRORS]
 const BITTORRENT: readonly Table[] = [MAINLINE_ERRORS, BITTORRENT_ERRORS]
@@ -40,7 +46,9 @@ const BITTORRENT: readonly Table[] = [MAINLINE_ERRORS, BITTORRENT_ERRORS]
 const HANDLERS: readonly Table[] = [CALL_ERRORS, STEP_ERRORS]
 /** Errors that never reach a client: the rest of the tables above, and those of the lower layers. */
 const NODE: readonly Table[] = [
-  ...REQUESTS.map((one) => Object.fromEntries(Object.entries(one).filter(([code]) => !isAnswered(code)))),
+  ...REQUESTS.map((one) =>
+    Object.fromEntries(Object.entries(one).filter(([code]) => !isAnswered(code)))
+  ),
   ...[NETWORK_ERRORS, STORAGE_ERRORS, REWRITE_ERRORS]
 ]
 
@@ -69,7 +77,9 @@ export function errorsPage(codes: Iterable<string>): string {
   if (unknown.length > 0)
     throw new Error(`the table of retries has codes that do not exist: ${unknown.join(', ')}`)
   const answered = explain(REQUESTS).flatMap(([code, ...rest]) =>
-    isAnswered(code) ? [[name(code), String(STATUSES[code]), ...rest, EFFECTS[effectOf({ code })]]] : []
+    isAnswered(code)
+      ? [[name(code), String(STATUSES[code]), ...rest, EFFECTS[effectOf({ code })]]]
+      : []
   )
   const others = (tables: readonly Table[]) =>
     table(
@@ -142,7 +152,9 @@ function explain(tables: readonly Table[]): (readonly [code: string, ...rest: st
       code,
       either(reasons.map(({ means }) => sentence(means))),
       either(reasons.map(({ advice }) => advice)),
-      either(reasons.map(({ retry }) => (retry && !(code in RETRIES) ? 'later' : retryOf({ code }))))
+      either(
+        reasons.map(({ retry }) => (retry && !(code in RETRIES) ? 'later' : retryOf({ code })))
+      )
     ]
   })
 }

@@ -30,16 +30,23 @@ const LINKED_FROM_WORDS = 6
  * @returns the text of each page, by its path from the root of the repository
  * @throws Error if any of that, or an error code, is undocumented
  */
-export function httpApiPages(routes: readonly Route[], lines: readonly string[]): Map<string, string> {
+export function httpApiPages(
+  routes: readonly Route[],
+  lines: readonly string[]
+): Map<string, string> {
   const described = routes.flatMap(({ method, path, about }) => {
     // HEAD is a GET without the body.
     if (method === 'HEAD') return []
-    if (about === undefined) throw new Error(`${method} ${path} does not describe itself in its config`)
+    if (about === undefined)
+      throw new Error(`${method} ${path} does not describe itself in its config`)
     // A class answers every method and subpath alike, as the description of its POST says.
     if (about.isForClass && (method !== 'POST' || path.endsWith('*'))) return []
     return about.isOrdered ? [] : [{ method, path, about }]
   })
-  const missing = [...lines.flatMap((line) => undescribed(line, routes)), ...unexplainedCodes(described)]
+  const missing = [
+    ...lines.flatMap((line) => undescribed(line, routes)),
+    ...unexplainedCodes(described)
+  ]
   if (missing.length > 0)
     throw new Error(
       `add to the description beside the route, in packages/interfaces/gateway/src: ${missing.join(', ')}`
@@ -56,7 +63,10 @@ function isForOperators({ about }: Described): boolean {
   return about.right === 'operate' || about.right === 'monitor'
 }
 
-function applicationPage(routes: readonly Described[], common: ReadonlyMap<string, string[]>): string {
+function applicationPage(
+  routes: readonly Described[],
+  common: ReadonlyMap<string, string[]>
+): string {
   const operatorRoutes = posix.relative(posix.dirname(APPLICATION_ROUTES), OPERATOR_ROUTES)
   return `# HTTP API
 
@@ -97,7 +107,10 @@ and those of any request.
 
 ${table(
   ['errors of', 'codes'],
-  Object.entries(ERRORS_OF).map(([group, codes]) => [`${anchor(groupId(group))}${group}`, linked(codes)])
+  Object.entries(ERRORS_OF).map(([group, codes]) => [
+    `${anchor(groupId(group))}${group}`,
+    linked(codes)
+  ])
 )}
 `
 }
@@ -161,7 +174,9 @@ function firstSentence(text: string): string {
 
 function parametersOf({ about }: Described): string[][] {
   return [
-    ...rows('path', about.path).filter(([, , meaning = '']) => !/^Name of the \w+\.$/.test(meaning)),
+    ...rows('path', about.path).filter(
+      ([, , meaning = '']) => !/^Name of the \w+\.$/.test(meaning)
+    ),
     ...rows('query', about.query),
     ...rows('header', about.headers),
     ...rows('body', about.body)
@@ -174,9 +189,13 @@ function answersOf({ about }: Described): string[][] {
 
 /** The rows of the common parameters, by their text. */
 function commonParameters(routes: readonly Described[]): Map<string, string[]> {
-  const options = routes.flatMap(parametersOf).filter(([, where]) => where === 'query' || where === 'header')
+  const options = routes
+    .flatMap(parametersOf)
+    .filter(([, where]) => where === 'query' || where === 'header')
   const uses = [...Map.groupBy(options, String)]
-  return new Map(uses.filter(([, all]) => all.length >= COMMON_FROM).map(([text, [row]]) => [text, row!]))
+  return new Map(
+    uses.filter(([, all]) => all.length >= COMMON_FROM).map(([text, [row]]) => [text, row!])
+  )
 }
 
 /** Sorts rows into those that the route describes itself, and a line for each earlier route that has described others. */
@@ -205,22 +224,34 @@ function section(
   routes: readonly Described[],
   common: ReadonlyMap<string, unknown>
 ): string {
-  const { does, statuses, errors = [], example = `http://127.0.0.1:7070${route.path}` } = route.about
+  const {
+    does,
+    statuses,
+    errors = [],
+    example = `http://127.0.0.1:7070${route.path}`
+  } = route.about
   const isCommon = (row: string[]) => common.has(String(row))
   const shared = parametersOf(route).filter(isCommon)
-  const parameters = withoutRepeats(route, routes, (one) => parametersOf(one).filter((row) => !isCommon(row)))
+  const parameters = withoutRepeats(route, routes, (one) =>
+    parametersOf(one).filter((row) => !isCommon(row))
+  )
   const answers = withoutRepeats(route, routes, answersOf)
   const response = [...rows('status', statuses), ...answers.own]
   const groups = errors.filter((one) => one in ERRORS_OF).map((one) => `[${one}](#${groupId(one)})`)
   const codes = errors.filter((one) => !(one in ERRORS_OF))
-  const named = [...(groups.length === 0 ? [] : [`those of ${groups.join(', ')}`]), ...codes.map(link)]
+  const named = [
+    ...(groups.length === 0 ? [] : [`those of ${groups.join(', ')}`]),
+    ...codes.map(link)
+  ]
   return [
     `## ${titleOf(route)}`,
     does,
     `\`\`\`\ncurl ${example}\n\`\`\``,
     ...(parameters.own.length === 0 ? [] : [table(PARAMETERS, parameters.own)]),
     ...parameters.links.map((link) => `Parameters ${link}`),
-    ...(shared.length === 0 ? [] : [`[Common parameters](#common-parameters): ${namesOf(shared)}.`]),
+    ...(shared.length === 0
+      ? []
+      : [`[Common parameters](#common-parameters): ${namesOf(shared)}.`]),
     ...(response.length === 0 ? [] : [table(ANSWERS, response)]),
     ...answers.links.map((link) => `Response fields ${link}`),
     ...(named.length === 0 ? [] : [`Errors: ${named.join(', ')}.`])
@@ -249,8 +280,11 @@ function undescribed(line: string, routes: readonly Route[]): string[] {
     /^route (\S+) (\S+) (header|answer) (\S+): (.*)$/.exec(line) ?? []
   const about = routes.find((route) => route.method === method && route.path === path)?.about
   if (about === undefined) return []
-  const texts = kind === 'answer' ? about.answer : type === 'read' ? about.headers : about.answerHeaders
-  const isKnown = Object.keys(texts ?? {}).some((known) => known.toLowerCase() === name.toLowerCase())
+  const texts =
+    kind === 'answer' ? about.answer : type === 'read' ? about.headers : about.answerHeaders
+  const isKnown = Object.keys(texts ?? {}).some(
+    (known) => known.toLowerCase() === name.toLowerCase()
+  )
   return isKnown ? [] : [line]
 }
 

@@ -18,7 +18,10 @@ export function labPage(path: string): string {
 }
 
 function fill(page: string, name: string, content: string): string {
-  const [begin, end] = [`<!-- ${name}: begin. Made by \`npm run interfaces\` -->`, `<!-- ${name}: end -->`]
+  const [begin, end] = [
+    `<!-- ${name}: begin. Made by \`npm run interfaces\` -->`,
+    `<!-- ${name}: end -->`
+  ]
   const [before, rest] = page.split(begin)
   const after = rest?.split(end)[1]
   if (before === undefined || after === undefined)

@@ -74,7 +74,8 @@ function isMethod({ signatures, isOptional }: Member): boolean {
 /** An anchor is a name, such as `Client` or `Client.room`. */
 function anchorsOf(exports: readonly Export[]): Anchors {
   const anchors: Anchors = new Map()
-  for (const of of exports) if (!anchors.has(of.declaration)) anchors.set(of.declaration, { id: of.name, of })
+  for (const of of exports)
+    if (!anchors.has(of.declaration)) anchors.set(of.declaration, { id: of.name, of })
   const methods = [...anchors.values()].flatMap((owner) =>
     owner.of.members.filter(isMethod).map((method) => ({ ...owner, method }))
   )
@@ -98,7 +99,11 @@ function identityOf({ declaration, name, type, isOptional, text }: Member): stri
   return [declaration, name, type, isOptional, text].join()
 }
 
-function exportSection(one: Export, anchors: Anchors, owners: ReadonlyMap<string, Export>): string[] {
+function exportSection(
+  one: Export,
+  anchors: Anchors,
+  owners: ReadonlyMap<string, Export>
+): string[] {
   const { name, signatures, members } = one
   const methods = members.filter(isMethod)
   const own = methods.filter(({ declaration }) => anchors.get(declaration)?.of === one)
@@ -107,7 +112,9 @@ function exportSection(one: Export, anchors: Anchors, owners: ReadonlyMap<string
     members.filter((member) => !isMethod(member)),
     (member) => (member.isOwn ? one : owners.get(identityOf(member))!)
   )
-  const linked = [...byOwner].filter(([owner, shared]) => owner !== one && shared.length >= LINKED_FROM)
+  const linked = [...byOwner].filter(
+    ([owner, shared]) => owner !== one && shared.length >= LINKED_FROM
+  )
   const properties = members.filter(
     (member) => !isMethod(member) && !linked.some(([, shared]) => shared.includes(member))
   )
@@ -143,14 +150,21 @@ function exportSection(one: Export, anchors: Anchors, owners: ReadonlyMap<string
 function definitionOf({ name, isType, type, typeParameters }: Export): string {
   if (!isType) return `const ${name}: ${type}`
   // The compiler prints an interface without public members as its own name.
-  return type === name + typeParameters ? `interface ${type}` : `type ${name}${typeParameters} = ${type}`
+  return type === name + typeParameters
+    ? `interface ${type}`
+    : `type ${name}${typeParameters} = ${type}`
 }
 
 function nameOf({ name, isOptional }: Member): string {
   return `\`${name}${isOptional ? '?' : ''}\``
 }
 
-function heading(level: string, { declaration }: Described, title: string, anchors: Anchors): string {
+function heading(
+  level: string,
+  { declaration }: Described,
+  title: string,
+  anchors: Anchors
+): string {
   return `${anchor(anchors.get(declaration)!.id)}\n\n${level} ${title}`
 }
 
@@ -169,7 +183,9 @@ function code(lines: readonly string[]): string {
 function simplified(type: string): string {
   return type
     .replaceAll('Uint8Array<ArrayBufferLike>', 'Uint8Array')
-    .replace(/"(?:[^"\\]|\\.)*"/g, (literal) => (literal.split(' ').length > 2 ? 'string' : literal))
+    .replace(/"(?:[^"\\]|\\.)*"/g, (literal) =>
+      literal.split(' ').length > 2 ? 'string' : literal
+    )
 }
 
 /** The paragraphs of a doc comment. */

@@ -145,7 +145,9 @@ function flagTable(command: string, options: readonly Option[]): string {
     options.map((option) => {
       const { text, allowed, unset } = explained(option)
       const environment =
-        option.envVar === undefined ? '' : ` You can also set \`${option.envVar}\` in the environment.`
+        option.envVar === undefined
+          ? ''
+          : ` You can also set \`${option.envVar}\` in the environment.`
       return [
         `${anchor(`${command}${option.long}`)}\`${option.flags}\``,
         allowed,

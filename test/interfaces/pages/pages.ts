@@ -31,7 +31,10 @@ export function makePages(report: string, { declared, gateway }: Survey): Refere
       text: settingsSchema(withStartFlags(new Command()))
     },
     { path: join(DOCS, 'reference/errors.md'), text: errorsPage(errorCodes) },
-    ...[...httpApiPages(routes, lines)].map(([path, text]) => ({ path: join(DOCS, '..', path), text })),
+    ...[...httpApiPages(routes, lines)].map(([path, text]) => ({
+      path: join(DOCS, '..', path),
+      text
+    })),
     { path: join(DOCS, 'reference/lab.md'), text: labPage(join(DOCS, 'reference/lab.md')) },
     { path: join(DOCS, 'reference/tuning.md'), text: tuningPage(declared.options) }
   ]

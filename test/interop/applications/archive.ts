@@ -16,7 +16,8 @@ const hashOf = (content: string | Uint8Array) => createHash('sha256').update(con
 /** @param megabytes of the folder that is backed up */
 export async function runArchive(scene: Scene, megabytes: number): Promise<void> {
   const [, , dying] = await scene.machines((host) => ['--data', join(scene.folder, `node ${host}`)])
-  const repository = (host: number) => `rest:${scene.url(host, '/backups/').replace('//', '//ann:password@')}`
+  const repository = (host: number) =>
+    `rest:${scene.url(host, '/backups/').replace('//', '//ann:password@')}`
   const restic = async (host: number, ...args: readonly string[]) => {
     const began = Date.now()
     await scene.run('restic', ...args, '-r', repository(host))
@@ -64,7 +65,11 @@ async function slowly(scene: Scene): Promise<void> {
 /** Two users store each file at once, at different machines. Then one of them deletes it. */
 async function burst(scene: Scene): Promise<void> {
   const texts = Array.from({ length: UPLOADS / 2 }, (_, at) => `file ${at};`)
-  const as = (user: string, request: string, url: string) => ({ user: `${user}:password`, request, url })
+  const as = (user: string, request: string, url: string) => ({
+    user: `${user}:password`,
+    request,
+    url
+  })
   const upload = (data: string) =>
     ['ann', 'bob'].map((user, at) => ({ ...as(user, 'PUT', scene.url(at + 1)), data }))
   await scene.burst(texts.flatMap(upload))

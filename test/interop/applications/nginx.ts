@@ -1,6 +1,11 @@
 // Sends the same requests to the web cache and to nginx as a caching proxy, and compares what the clients get and what the site gets.
 import { once } from 'node:events'
-import { type IncomingMessage, type OutgoingHttpHeaders, request, type ServerResponse } from 'node:http'
+import {
+  type IncomingMessage,
+  type OutgoingHttpHeaders,
+  request,
+  type ServerResponse
+} from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
 import { compare } from './scene.ts'
@@ -34,7 +39,11 @@ const CASES: Record<string, Case> = {
   private: [200, { 'CACHE-CONTROL': 'Private, Max-Age=600' }, ...twice],
   'no-store': [200, { 'Cache-Control': ['max-age=600', 'no-store'] }, ...twice],
   'no-cache': [200, { 'Cache-Control': 'no-cache' }, ...twice],
-  cookies: [200, { ...FRESH, 'Set-Cookie': ['a=1; Expires=Fri, 01 Jan 2100 00:00:00 GMT', 'b=2'] }, ...twice],
+  cookies: [
+    200,
+    { ...FRESH, 'Set-Cookie': ['a=1; Expires=Fri, 01 Jan 2100 00:00:00 GMT', 'b=2'] },
+    ...twice
+  ],
   'repeated fields': [
     200,
     { ...FRESH, Link: ['</a>', '</b>'], 'X-Empty': '', 'X-Bytes': 'Gr\xfc\xdfe' },
@@ -63,7 +72,9 @@ const CASES: Record<string, Case> = {
     200,
     FRESH,
     ...afterOne(
-      ...['"one"', 'W/"one"', '"two", "one"', '"two"', '*'].map((tags) => ({ 'if-none-match': tags })),
+      ...['"one"', 'W/"one"', '"two", "one"', '"two"', '*'].map((tags) => ({
+        'if-none-match': tags
+      })),
       { 'if-modified-since': MODIFIED }
     )
   ],
@@ -81,7 +92,10 @@ const CASES: Record<string, Case> = {
   methods: [
     200,
     {},
-    ...['POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS', 'PROPFIND'].map((method) => ({ method, body: 'Grüße' }))
+    ...['POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS', 'PROPFIND'].map((method) => ({
+      method,
+      body: 'Grüße'
+    }))
   ],
   'large upload': [
     201,
@@ -98,7 +112,10 @@ const CASES: Record<string, Case> = {
 let asked = 0
 
 /** The site. It tells in a header what it was asked, and whether that was for this client. */
-export async function answerCase(request: IncomingMessage, response: ServerResponse): Promise<void> {
+export async function answerCase(
+  request: IncomingMessage,
+  response: ServerResponse
+): Promise<void> {
   const { method, headers, url = '' } = request
   const [, , name = '', rest] = /^\/(\w+)\/([^/?]*)(.*)/.exec(url) ?? []
   const [status, fields] = CASES[decodeURIComponent(name)] ?? [404, {}]
@@ -118,7 +135,12 @@ export async function answerCase(request: IncomingMessage, response: ServerRespo
   const body = status === 204 ? Buffer.alloc(0) : isCompressed ? gzipSync(BODY) : Buffer.from(BODY)
   const coding = isCompressed ? { 'Content-Encoding': 'gzip' } : {}
   response
-    .writeHead(status, { ...fields, ...coding, 'X-Seen': seen.join(), 'Content-Length': body.length })
+    .writeHead(status, {
+      ...fields,
+      ...coding,
+      'X-Seen': seen.join(),
+      'Content-Length': body.length
+    })
     .end(body)
 }
 
@@ -156,6 +178,13 @@ async function ask(proxy: string, path: string, { method = 'GET', headers, body 
   // A 304 need only repeat the fields that a cache updates.
   const isCompared = (name: string) =>
     status === 304 ? /^(?:etag|cache-control)$/.test(name) : !OWN.test(name)
-  const fields = Object.fromEntries(Object.entries(headersDistinct).filter(([name]) => isCompared(name)))
-  return { status, fields, body: (await buffer(response)).toString('latin1'), isFromSite: asked > before }
+  const fields = Object.fromEntries(
+    Object.entries(headersDistinct).filter(([name]) => isCompared(name))
+  )
+  return {
+    status,
+    fields,
+    body: (await buffer(response)).toString('latin1'),
+    isFromSite: asked > before
+  }
 }

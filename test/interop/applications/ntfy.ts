@@ -9,9 +9,17 @@ const NTFY = `${nameOf(9)}:8101`
 /** The two servers read their clocks at different moments. */
 const TOLERANCE_S = 60
 
-type Asked = readonly [line: string, body?: string | Buffer<ArrayBuffer>, headers?: Record<string, string>]
+type Asked = readonly [
+  line: string,
+  body?: string | Buffer<ArrayBuffer>,
+  headers?: Record<string, string>
+]
 
-const post = (headers: Record<string, string>, body: Asked[1] = 'x'): Asked => ['POST /same', body, headers]
+const post = (headers: Record<string, string>, body: Asked[1] = 'x'): Asked => [
+  'POST /same',
+  body,
+  headers
+]
 const json = (fields: object): Asked => ['POST /', JSON.stringify({ topic: 'same', ...fields })]
 const utf8 = (text: string) => Buffer.from(text).toString('latin1')
 const PNG = Buffer.from('89504e470d0a1a0a0000000d49484452', 'hex')
@@ -35,10 +43,12 @@ const REQUESTS: readonly Asked[] = [
   ['POST /same?title=query', 'x', { title: 'header' }],
   ['POST /same/publish', 'x'],
   post({ message: 'header' }, 'body'),
-  ...[utf8('Grüße'), '=?UTF-8?B?w7w=?=', '=?utf-8?q?a_=C3=BC?=', '=?ISO-8859-1?Q?=FC?='].map((title) =>
-    post({ title })
+  ...[utf8('Grüße'), '=?UTF-8?B?w7w=?=', '=?utf-8?q?a_=C3=BC?=', '=?ISO-8859-1?Q?=FC?='].map(
+    (title) => post({ title })
   ),
-  ...['1', '3', 'default', 'URGENT', '0', '6', 'loud', 'u=1, i'].map((priority) => post({ priority })),
+  ...['1', '3', 'default', 'URGENT', '0', '6', 'loud', 'u=1, i'].map((priority) =>
+    post({ priority })
+  ),
   ...['a, b', 'a,,b,', utf8('ü')].map((tags) => post({ tags })),
   post({ click: 'mailto:ann@a.example', icon: `${SITE}/icon.png`, firebase: 'no' }),
   post({ icon: 'icon.png' }),
@@ -87,7 +97,9 @@ const REQUESTS: readonly Asked[] = [
     `http, Get, ${SITE}, method=GET, body=x`,
     'dance, Now',
     'broadcast, 1; broadcast, 2; broadcast, 3; broadcast, 4',
-    JSON.stringify([{ action: 'HTTP', label: 'A', url: SITE, method: 'put', id: 'mine', unknown: 1 }]),
+    JSON.stringify([
+      { action: 'HTTP', label: 'A', url: SITE, method: 'put', id: 'mine', unknown: 1 }
+    ]),
     JSON.stringify([{ action: 'view', label: 'A', url: SITE, clear: 'yes' }])
   ].map((actions) => post({ actions })),
 
@@ -96,8 +108,8 @@ const REQUESTS: readonly Asked[] = [
   ),
   post({ attach: `${SITE}/b`, filename: 'c.jpg' }),
   post({ attach: SITE }, Buffer.from([255])),
-  ...[PNG, Buffer.from([255, 0]), 'x'.repeat(5_000), Buffer.from('%PDF-1.4\n\xff', 'latin1')].map((body) =>
-    post({}, body)
+  ...[PNG, Buffer.from([255, 0]), 'x'.repeat(5_000), Buffer.from('%PDF-1.4\n\xff', 'latin1')].map(
+    (body) => post({}, body)
   ),
   ...['picture.png', 'picture', 'picture.txt', 'program.apk'].map((filename) =>
     post({ filename, message: 'see' }, PNG)
@@ -120,7 +132,11 @@ const REQUESTS: readonly Asked[] = [
     unknown: 1
   }),
   json({ message: 'a\\nb', title: '=?UTF-8?B?w7w=?=', priority: 0, tags: [], actions: [] }),
-  json({ actions: [{ action: 'view', label: 'A', url: SITE }], attach: `${SITE}/a`, filename: 'b' }),
+  json({
+    actions: [{ action: 'view', label: 'A', url: SITE }],
+    attach: `${SITE}/a`,
+    filename: 'b'
+  }),
   json({ message: null, title: null, actions: null, sequence_id: 'json' }),
   json({ topic: 'scheduled', delay: '10m' }),
   ...[{ topic: 'a b' }, { priority: 9 }, { title: {} }, { message: 1 }].map(json),
@@ -133,9 +149,14 @@ const REQUESTS: readonly Asked[] = [
   ...['/a b', '/a,b', `/${'x'.repeat(65)}`, '/same/', '/same/a/b'].map(
     (path): Asked => [`POST ${path}`, 'x']
   ),
-  ...['DELETE /same', 'PATCH /same', 'OPTIONS /same', 'GET /same/auth', 'GET /v1/health', 'GET /same/ws'].map(
-    (line): Asked => [line]
-  ),
+  ...[
+    'DELETE /same',
+    'PATCH /same',
+    'OPTIONS /same',
+    'GET /same/auth',
+    'GET /v1/health',
+    'GET /same/ws'
+  ].map((line): Asked => [line]),
 
   ['POST /polled', 'one', { title: 'T', tags: 'a,b', priority: 'high' }],
   ['POST /polled', 'two\nlines'],
@@ -167,15 +188,25 @@ const REQUESTS: readonly Asked[] = [
 ] as readonly Asked[]
 
 export async function compareWithNtfy(scene: Scene): Promise<void> {
-  const files = ['--base-url', `http://${NTFY}`, '--attachment-cache-dir', join(scene.folder, 'attachments')]
+  const files = [
+    '--base-url',
+    `http://${NTFY}`,
+    '--attachment-cache-dir',
+    join(scene.folder, 'attachments')
+  ]
   const settings = ['--config', scene.write('server.yml', 'visitor-request-limit-burst: 10000')]
   scene.start('ntfy', 'serve', '--listen-http', NTFY, ...files, ...settings)
   await eventually(() => fetch(`http://${NTFY}/v1/health`))
   const answers: [string, unknown, unknown][] = []
   for (const asked of REQUESTS) {
-    const [ours, theirs] = await Promise.all([ask(scene.url(1, ''), asked), ask(`http://${NTFY}`, asked)])
-    const isNear = (time: number, at: number) => Math.abs(time - (theirs.times[at] ?? 0)) < TOLERANCE_S
-    if (ours.times.length === theirs.times.length && ours.times.every(isNear)) ours.times = theirs.times
+    const [ours, theirs] = await Promise.all([
+      ask(scene.url(1, ''), asked),
+      ask(`http://${NTFY}`, asked)
+    ])
+    const isNear = (time: number, at: number) =>
+      Math.abs(time - (theirs.times[at] ?? 0)) < TOLERANCE_S
+    if (ours.times.length === theirs.times.length && ours.times.every(isNear))
+      ours.times = theirs.times
     const [line, body = '', headers = {}] = asked
     answers.push([
       `${line} ${JSON.stringify(headers)} ${JSON.stringify(`${body}`.slice(0, 120))}`,
@@ -220,6 +251,8 @@ async function download(url: string) {
   const disposition = response.headers.get('content-disposition') ?? ''
   const [, quoted = '""', encoded] =
     /^attachment; filename=(".*")(?:; filename\*=UTF-8''(.*))?$/.exec(disposition) ?? []
-  const name = encoded ? decodeURIComponent(encoded) : JSON.parse(Buffer.from(quoted, 'latin1').toString())
+  const name = encoded
+    ? decodeURIComponent(encoded)
+    : JSON.parse(Buffer.from(quoted, 'latin1').toString())
   return { status: response.status, type: response.headers.get('content-type'), name, hash }
 }

@@ -27,7 +27,10 @@ export async function runRendezvous(scene: Scene): Promise<void> {
   }).listen(HTTP_PORT, ip4(1))
   const echo = createSocket('udp4').bind(UDP_PORT, ip4(1))
   echo.on('message', (data, from) =>
-    setTimeout(() => echo.send(data, from.port, from.address), `${data}` === 'slow\n' ? HESITATION_MS : 0)
+    setTimeout(
+      () => echo.send(data, from.port, from.address),
+      `${data}` === 'slow\n' ? HESITATION_MS : 0
+    )
   )
   try {
     await listen(`/ann/builds?to=http:${HTTP_PORT}/hook`)
@@ -36,7 +39,13 @@ export async function runRendezvous(scene: Scene): Promise<void> {
 
     const slowWebhook = async () => {
       await pause(HESITATION_MS)
-      const said = await curl('-d', 'slow', '-H', 'X-Event: push', scene.url(2, '/ann/builds?run=1'))
+      const said = await curl(
+        '-d',
+        'slow',
+        '-H',
+        'X-Event: push',
+        scene.url(2, '/ann/builds?run=1')
+      )
       check('a webhook to a slow server', [said, got], ['sent to 1\n', ['/hook?run=1 push slow']])
     }
     const slowDatagrams = async () => {
@@ -61,15 +70,19 @@ export async function runRendezvous(scene: Scene): Promise<void> {
       })
       const said = await answer.text()
       if (answer.status === 202) return true
-      if (answer.status !== 502 && answer.status !== 503) throw new Error(`${answer.status} ${said}`)
+      if (answer.status !== 502 && answer.status !== 503)
+        throw new Error(`${answer.status} ${said}`)
       refused++
       return false
     }
     // A machine waits out a slow node only for a name at which it has lately found listeners (webhooks.ts).
-    for (const at of [0, 1, 2]) await until(() => send('first', at), 'a first webhook to be accepted')
+    for (const at of [0, 1, 2])
+      await until(() => send('first', at), 'a first webhook to be accepted')
     got.length = 0
     const began = Date.now()
-    await Promise.all(bodies.map((body, at) => until(() => send(body, at), 'a webhook to be accepted')))
+    await Promise.all(
+      bodies.map((body, at) => until(() => send(body, at), 'a webhook to be accepted'))
+    )
     const figures = `${(Date.now() - began) / 1_000} s, ${refused} sent again`
     check(
       `${WEBHOOKS} webhooks at once (${figures})`,
@@ -79,7 +92,11 @@ export async function runRendezvous(scene: Scene): Promise<void> {
 
     await burstOfDatagrams(port)
     await curl('-X', 'DELETE', '-u', 'ann:secret', scene.url(3, '/ann/builds'))
-    check('a removed name', (await fetch(scene.url(2, '/ann/builds'), { method: 'POST' })).status, 404)
+    check(
+      'a removed name',
+      (await fetch(scene.url(2, '/ann/builds'), { method: 'POST' })).status,
+      404
+    )
   } finally {
     server.close().closeAllConnections()
     echo.close()

@@ -21,14 +21,18 @@ export function check(what: string, got: unknown, wanted: unknown): void {
 }
 
 /** @param answers for each request, Halley's and the reference's @throws Error that lists all requests whose answers differ */
-export function compare(reference: string, answers: readonly (readonly [string, unknown, unknown])[]): void {
+export function compare(
+  reference: string,
+  answers: readonly (readonly [string, unknown, unknown])[]
+): void {
   const differences = answers
     .filter(([, ours, theirs]) => !isDeepStrictEqual(ours, theirs))
     .map(
       ([asked, ours, theirs]) =>
         `${asked}\n  Halley: ${JSON.stringify(ours)}\n  ${reference}: ${JSON.stringify(theirs)}`
     )
-  if (differences.length > 0) throw new Error(`${reference} answers differently:\n${differences.join('\n')}`)
+  if (differences.length > 0)
+    throw new Error(`${reference} answers differently:\n${differences.join('\n')}`)
   console.log(`ok: ${answers.length} requests get the same answers as from ${reference}`)
 }
 
@@ -56,10 +60,20 @@ export class Scene {
   ): Promise<[Served, Served, Served]> {
     const start = (host: number, machine?: Machine, bootstrap: readonly string[] = []) => {
       const programs: Pick<Programs, 'start'> = machine
-        ? { start: (command, args, options) => this.#programs.start(...at(machine, command, args), options) }
+        ? {
+            start: (command, args, options) =>
+              this.#programs.start(...at(machine, command, args), options)
+          }
         : this.#programs
       const address = `${nameOf(host)}:${this.#port}`
-      return startServed(programs, this.#application, address, '--insecure', ...optionsOf(host), ...bootstrap)
+      return startServed(
+        programs,
+        this.#application,
+        address,
+        '--insecure',
+        ...optionsOf(host),
+        ...bootstrap
+      )
     }
     const [second, third] = [await this.#server(2), await this.#server(3)]
     this.#internet.tunnel(third)

@@ -51,18 +51,40 @@ module_app menu.so
 
 export async function runTelephone(scene: Scene): Promise<void> {
   const sipp = (host: number, through: number, ...args: readonly string[]) =>
-    scene.start('sipp', `${nameOf(through)}:${PORT}`, '-i', ip4(host), '-p', '5070', '-nostdin', ...args)
+    scene.start(
+      'sipp',
+      `${nameOf(through)}:${PORT}`,
+      '-i',
+      ip4(host),
+      '-p',
+      '5070',
+      '-nostdin',
+      ...args
+    )
   /** Bob answers all calls, which come through this machine. */
   const call = async (through: number) => {
     const count = ['-m', `${CALLS}`, '-r', `${CALLS_A_SECOND}`]
-    const calling = sipp(5, through, '-sn', 'uac', '-s', 'bob', ...count, '-trace_rtt', '-rtt_freq', '1')
+    const calling = sipp(
+      5,
+      through,
+      '-sn',
+      'uac',
+      '-s',
+      'bob',
+      ...count,
+      '-trace_rtt',
+      '-rtt_freq',
+      '1'
+    )
     await calling.succeeds()
     const lines = readFileSync(join(scene.folder, `uac_${calling.child.pid}_rtt.csv`), 'utf8')
       .trim()
       .split('\n')
     const times = lines.slice(1).map((line) => Number(line.split(';')[1]))
     const median = times.sort((a, b) => a - b)[CALLS / 2]
-    console.log(`ok: ${CALLS} calls through machine ${through}, half of them answered within ${median} ms`)
+    console.log(
+      `ok: ${CALLS} calls through machine ${through}, half of them answered within ${median} ms`
+    )
   }
 
   const [first] = await scene.machines((host) => ['--name', nameOf(host)])
@@ -95,7 +117,12 @@ export async function runTelephone(scene: Scene): Promise<void> {
 }
 
 /** Two people at different machines: the phone rings for a while, and they talk for a while. @param host of the first of two phones */
-async function talk(scene: Scene, protocol: string, host: number, stopping: AbortSignal): Promise<void> {
+async function talk(
+  scene: Scene,
+  protocol: string,
+  host: number,
+  stopping: AbortSignal
+): Promise<void> {
   const phone = async (name: string, own: string, through: number) => {
     // baresip asks a DNS server, and does not read the file of hosts.
     const machine = { nearest: () => [ip4(through)] }

@@ -15,11 +15,20 @@ export async function runTopics(scene: Scene): Promise<void> {
   const subscribe = (client: string, host: number, topic: string, since = 'all'): Got => {
     const url = scene.url(host, `/${topic}`)
     const words =
-      client === 'curl' ? ['-sSN', `${url}/json?since=${since}`] : ['subscribe', '--since', since, url]
+      client === 'curl'
+        ? ['-sSN', `${url}/json?since=${since}`]
+        : ['subscribe', '--since', since, url]
     const program = scene.start(client, ...words)
-    return () => program.lines.map((line) => JSON.parse(line)).filter(({ event }) => event === 'message')
+    return () =>
+      program.lines.map((line) => JSON.parse(line)).filter(({ event }) => event === 'message')
   }
-  const publish = (client: string, host: number, topic: string, message: string, delay?: string) => {
+  const publish = (
+    client: string,
+    host: number,
+    topic: string,
+    message: string,
+    delay?: string
+  ) => {
     const url = scene.url(host, `/${topic}`)
     return client === 'curl'
       ? scene.run(client, '-sSf', '-d', message, ...(delay ? ['-H', `In: ${delay}`] : []), url)
@@ -48,15 +57,20 @@ export async function runTopics(scene: Scene): Promise<void> {
     await publish('curl', 1, 'busy', '0')
     const subscribers = [1, 2].map((host) => subscribe('curl', host, 'busy'))
     for (const got of subscribers) await textsOf(got, 1)
-    await scene.burst(texts.slice(1).map((data, at) => ({ data, url: scene.url((at % 3) + 1, '/busy') })))
-    const [first = [], second] = await Promise.all(subscribers.map((got) => textsOf(got, texts.length)))
+    await scene.burst(
+      texts.slice(1).map((data, at) => ({ data, url: scene.url((at % 3) + 1, '/busy') }))
+    )
+    const [first = [], second] = await Promise.all(
+      subscribers.map((got) => textsOf(got, texts.length))
+    )
     check(`${BURST} messages at once`, first.toSorted(), texts.sort())
     check('their order at another machine', second, first)
   }
   await Promise.all([slowly(), burst().then(() => compareWithNtfy(scene))])
 
   // The machine that takes these messages is gone when they are due.
-  for (const [at, client] of CLIENTS.entries()) await publish(client, 3, 'later', client, `${10 + at}s`)
+  for (const [at, client] of CLIENTS.entries())
+    await publish(client, 3, 'later', client, `${10 + at}s`)
   const late = CLIENTS.map((client) => subscribe(client, 1, 'later'))
   const staying = CLIENTS.map((client) => subscribe(client, 1, 'news'))
   const leaving = CLIENTS.map((client) => subscribe(client, 3, 'news'))

@@ -84,7 +84,11 @@ async function run(scene: Scene): Promise<void> {
     return addresses === `${ip4(2)} ${ip4(3)}`
   }
   await Promise.all([
-    until(isDropped, () => `DNS to name only the machines that are up, and not ${addresses}`, 90_000),
+    until(
+      isDropped,
+      () => `DNS to name only the machines that are up, and not ${addresses}`,
+      90_000
+    ),
     slowly(scene)
   ])
   console.log('ok: dig: only the machines that are up')

@@ -28,7 +28,8 @@ export function marksOf({ marks, struck }: Fields, field: Mark['field'], key?: s
 
 export function readFields(fields: Fields) {
   const sum = (marks: Mark[]) => marks.reduce((total, { amount }) => total + amount, 0)
-  const keysOf = (field: Mark['field']) => [...new Set(marksOf(fields, field).map(({ key }) => key))].sort()
+  const keysOf = (field: Mark['field']) =>
+    [...new Set(marksOf(fields, field).map(({ key }) => key))].sort()
   const bests = marksOf(fields, 'best').map(({ amount }) => amount)
   const titles = marksOf(fields, 'title').sort((a, b) => a.step - b.step)
   return {
@@ -75,7 +76,9 @@ export function restoreFields(fields: Fields, saved: Fields, step: number): Fiel
     ...now.tags.map((key) => ({ do: 'untag', key }) as const),
     ...then.tags.map((key) => ({ do: 'tag', key }) as const),
     ...now.items.flatMap(([key]) => (itemsThen.has(key) ? [] : ({ do: 'drop', key } as const))),
-    ...then.items.map(([key, sum]) => ({ do: 'stock', key, amount: sum - (itemsNow.get(key) ?? 0) }) as const)
+    ...then.items.map(
+      ([key, sum]) => ({ do: 'stock', key, amount: sum - (itemsNow.get(key) ?? 0) }) as const
+    )
   ]
   return changes.reduce((onto, change) => changeFields(onto, change, step)!, fields)
 }

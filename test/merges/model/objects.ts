@@ -20,7 +20,8 @@ import {
 
 export type Copy = readonly Version[]
 
-export const isLive = ({ isDeleted, lastBeat }: Version, beat: number) => !isDeleted && lastBeat >= beat
+export const isLive = ({ isDeleted, lastBeat }: Version, beat: number) =>
+  !isDeleted && lastBeat >= beat
 
 export function seenOf(copy: Copy, beat: number): Seen {
   const live = copy.filter((version) => isLive(version, beat))
@@ -47,10 +48,16 @@ export function settle(copy: Copy, beat: number, applied: Set<Rule>, staysApart 
       const pair = mergePair(siblings[i]!, siblings[j]!, beat, applied, staysApart)
       if (pair.length === 1)
         results.push(
-          ...settle([...siblings.toSpliced(j, 1).toSpliced(i, 1), ...pair], beat, applied, staysApart)
+          ...settle(
+            [...siblings.toSpliced(j, 1).toSpliced(i, 1), ...pair],
+            beat,
+            applied,
+            staysApart
+          )
         )
       else [siblings[i], siblings[j]] = pair as [Version, Version]
-      if (results.length > ORDERS) throw new Unpredicted('too many orders in which versions can merge')
+      if (results.length > ORDERS)
+        throw new Unpredicted('too many orders in which versions can merge')
     }
   if (results.length === 0) return [siblings]
   // While two versions conflict, the others need not merge.
@@ -78,7 +85,9 @@ export function runTimers(copy: Copy, until: number, now: Now): Copy[] {
         const ticked = run()
         const others = siblings.filter((one) => !running.includes(one))
         const idle = others.map((one) =>
-          isDue(one) ? { ...one, timers: withTimer(one.timers, name, ticked[0]!.timers[name]) } : one
+          isDue(one)
+            ? { ...one, timers: withTimer(one.timers, name, ticked[0]!.timers[name]) }
+            : one
         )
         // A tick takes effect at least once, and the second home does not wait with an overdue one.
         return [[...idle, ...ticked], ...(isOverdue ? [[...idle, ...ticked, ...run()]] : [])]
@@ -89,7 +98,13 @@ export function runTimers(copy: Copy, until: number, now: Now): Copy[] {
 }
 
 /** @returns the new siblings, or the code of the error */
-export function serve(copy: Copy, request: Request, now: Now, saved: Copy, ofClass?: Code): Copy | string {
+export function serve(
+  copy: Copy,
+  request: Request,
+  now: Now,
+  saved: Copy,
+  ofClass?: Code
+): Copy | string {
   const live = copy.filter((version) => isLive(version, now.beat))
   const cause = `${request.do} ${now.step}`
   switch (request.do) {
@@ -103,13 +118,24 @@ export function serve(copy: Copy, request: Request, now: Now, saved: Copy, ofCla
     case 'delete':
       if (live.length === 0) return copy
       return [
-        after({ ...live.at(-1)!, events: eventsOf(copy), isDeleted: true }, { kind: 'deletion', cause })
+        after(
+          { ...live.at(-1)!, events: eventsOf(copy), isDeleted: true },
+          { kind: 'deletion', cause }
+        )
       ]
     case 'restore': {
       const fields = copy.map((version) => version.fields).reduce(mergeFields, NO_FIELDS)
       const restored = saved.map((version, at) => {
-        const written = { events: eventsOf(copy), fields: restoreFields(fields, version.fields, now.step) }
-        const event = { kind: 'restore', cause: `${cause} ${at}`, changed: 'rest', touched: TIMERS } as const
+        const written = {
+          events: eventsOf(copy),
+          fields: restoreFields(fields, version.fields, now.step)
+        }
+        const event = {
+          kind: 'restore',
+          cause: `${cause} ${at}`,
+          changed: 'rest',
+          touched: TIMERS
+        } as const
         return after({ ...version, ...written }, event)
       })
       return saved.length > 0 ? restored : copy
@@ -128,7 +154,8 @@ export function serve(copy: Copy, request: Request, now: Now, saved: Copy, ofCla
 function withLongestLifetime(last: Version, live: Copy): Version {
   const lifetimeOf = ({ rest }: Version) => rest.replication?.lifetime
   const lastBeat = Math.max(...live.map((one) => one.lastBeat))
-  if (live.every((one) => isDeepStrictEqual(lifetimeOf(one), lifetimeOf(last)))) return { ...last, lastBeat }
+  if (live.every((one) => isDeepStrictEqual(lifetimeOf(one), lifetimeOf(last))))
+    return { ...last, lastBeat }
   const endOf = (one: Version) => {
     const lifetime = lifetimeOf(one)
     if (lifetime === null || (lifetime === undefined && one.lastBeat === Infinity)) return Infinity
@@ -146,12 +173,23 @@ function withLongestLifetime(last: Version, live: Copy): Version {
 }
 
 /** An instance is stored by the first call that changes it. */
-function callNew(instance: Version, copy: Copy, changes: readonly Change[], now: Now): Copy | string {
+function callNew(
+  instance: Version,
+  copy: Copy,
+  changes: readonly Change[],
+  now: Now
+): Copy | string {
   const result = change([instance], [instance], 'update', changes, now)
   return result[0] === instance ? copy : result
 }
 
-function change(copy: Copy, live: Copy, how: string, changes: readonly Change[], now: Now): Copy | string {
+function change(
+  copy: Copy,
+  live: Copy,
+  how: string,
+  changes: readonly Change[],
+  now: Now
+): Copy | string {
   const run = (version: Version) =>
     update(version, changes, now, { kind: 'request', cause: `step ${now.step}` })
   const last = live.at(-1)!
@@ -170,7 +208,10 @@ function change(copy: Copy, live: Copy, how: string, changes: readonly Change[],
   if (inSight.some((version) => !run(version))) return 'UNTYPED'
   const target = inSight.findLast((version) => run(version) !== version) ?? last
   const changed = run(target)!
-  if (live.length > 1 && (how === 'ask' || (how === 'update' && last.code.isClass && changed === target)))
+  if (
+    live.length > 1 &&
+    (how === 'ask' || (how === 'update' && last.code.isClass && changed === target))
+  )
     return 'CONFLICT'
   if (live.length > 1 && changes.some((one) => one.do === 'lifetime'))
     throw new Unpredicted('a lifetime that is set during a conflict')

@@ -12,18 +12,29 @@ export interface Write {
 
 /** The writes that no other has replaced, the latest last. */
 export function settleWrites(writes: readonly Write[]): Write[] {
-  const kept = [...new Set(writes)].filter(({ step }) => !writes.some(({ replaces }) => replaces.has(step)))
+  const kept = [...new Set(writes)].filter(
+    ({ step }) => !writes.some(({ replaces }) => replaces.has(step))
+  )
   return kept.sort((a, b) => a.step - b.step)
 }
 
 /** @param read the writes that the get has seen whose context a put passes */
-export function serveWrite(copy: readonly Write[], request: Request, step: number, read: readonly Write[]) {
-  const stepsOf = (writes: readonly Write[]) => new Set(writes.flatMap((one) => [one.step, ...one.replaces]))
+export function serveWrite(
+  copy: readonly Write[],
+  request: Request,
+  step: number,
+  read: readonly Write[]
+) {
+  const stepsOf = (writes: readonly Write[]) =>
+    new Set(writes.flatMap((one) => [one.step, ...one.replaces]))
   if (request.do === 'delete' && seenOfWrites(copy).versions.length > 0)
     return [{ step, hasContext: false, replaces: stepsOf(copy) }]
   if (request.do !== 'put') return copy
   const { value, hasContext } = request
-  return settleWrites([...copy, { step, value, hasContext, replaces: stepsOf(hasContext ? read : copy) }])
+  return settleWrites([
+    ...copy,
+    { step, value, hasContext, replaces: stepsOf(hasContext ? read : copy) }
+  ])
 }
 
 export function seenOfWrites(copy: readonly Write[]): Seen {
@@ -31,7 +42,8 @@ export function seenOfWrites(copy: readonly Write[]): Seen {
   // Equal values without a context need no second sibling.
   const distinct = live.filter((one) => {
     return (
-      one.hasContext || one === live.findLast(({ value, hasContext }) => value === one.value && !hasContext)
+      one.hasContext ||
+      one === live.findLast(({ value, hasContext }) => value === one.value && !hasContext)
     )
   })
   return {

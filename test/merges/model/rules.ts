@@ -2,7 +2,15 @@
 import { isDeepStrictEqual } from 'node:util'
 import { mergeFields } from './fields.ts'
 import type { TimerName } from './terms.ts'
-import { type Event, eventsOf, onMerge, TIMERS, upgrade, type Version, withTimer } from './versions.ts'
+import {
+  type Event,
+  eventsOf,
+  onMerge,
+  TIMERS,
+  upgrade,
+  type Version,
+  withTimer
+} from './versions.ts'
 
 /** The outcomes that the rules tell apart. A test fails if its histories never reach one. */
 export const RULES = [
@@ -80,7 +88,8 @@ function sideOf(own: Version, other: Version): Side {
   const changes = since.filter((event) => event.changed && event !== deploy)
   // With crdt fields, two creations give the other state the same initial value.
   const isTwin =
-    own.code.isTyped && [...other.events.difference(own.events)].some(({ kind }) => kind === 'creation')
+    own.code.isTyped &&
+    [...other.events.difference(own.events)].some(({ kind }) => kind === 'creation')
   const [first] = changes
   if (isTwin && first?.kind === 'creation') changes[0] = { ...first, changed: 'fields' }
   return { ...own, news, changes }
@@ -95,10 +104,11 @@ export function areSeparate(a: Version, b: Version): boolean {
 
 const has = ({ news }: Side, kind: Event['kind']) => news.some((event) => event.kind === kind)
 const hasWritten = ({ news }: Side) => news.some(({ kind }) => kind !== 'tick' && kind !== 'merge')
-const touches = ({ news }: Side, name: TimerName) => news.some(({ touched }) => touched?.includes(name))
+const touches = ({ news }: Side, name: TimerName) =>
+  news.some(({ touched }) => touched?.includes(name))
 const hasRun = ({ news }: Side) =>
-  news.findLast(({ touched, cause }) => touched?.includes('once') || cause.startsWith('once'))?.kind ===
-  'tick'
+  news.findLast(({ touched, cause }) => touched?.includes('once') || cause.startsWith('once'))
+    ?.kind === 'tick'
 const changesRest = ({ changes }: Side) => changes.some(({ changed }) => changed === 'rest')
 
 function againstDeletion(deleted: Side, other: Side, applied: Set<Rule>): Version {
@@ -124,7 +134,8 @@ function mergeSides(a: Side, b: Side, applied: Set<Rule>, staysApart: boolean): 
   const isRestored = has(a, 'restore') || has(b, 'restore')
   if (isRestored && hasWritten(a) && hasWritten(b)) applied.add('restore met a write')
   const isUntouched = ({ changes }: Side) => changes.every(isFreshStart)
-  const isCopy = isRestored && isDeepStrictEqual(a.rest, b.rest) && (isUntouched(a) || isUntouched(b))
+  const isCopy =
+    isRestored && isDeepStrictEqual(a.rest, b.rest) && (isUntouched(a) || isUntouched(b))
   const haveBothChanged = a.changes.length > 0 && b.changes.length > 0
   if (isCopy && (haveBothChanged ? !a.code.isTyped : a.code.merge !== 'none'))
     throw new Unpredicted('a restore of the state that the other side has')
@@ -138,15 +149,20 @@ function mergeSides(a: Side, b: Side, applied: Set<Rule>, staysApart: boolean): 
     new Set(changes.filter(({ changed }) => changed === 'rest').map(({ cause }) => cause))
   const isEqual = isDeepStrictEqual(a.rest, b.rest)
   const isSame = isEqual && isDeepStrictEqual(causesOf(a), causesOf(b))
-  const isOpen = ({ kind, cause }: Event) => kind === 'tick' && (a.code.isTyped || cause.startsWith('repeat'))
-  const isByTicks = (side: Side) => side.changes.every((event) => event.changed !== 'rest' || isOpen(event))
+  const isOpen = ({ kind, cause }: Event) =>
+    kind === 'tick' && (a.code.isTyped || cause.startsWith('repeat'))
+  const isByTicks = (side: Side) =>
+    side.changes.every((event) => event.changed !== 'rest' || isOpen(event))
   if (isEqual && !isSame && changesRest(a) && isByTicks(a) && isByTicks(b))
     throw new Unpredicted('different ticks with equal results')
   if (isSame && changesRest(a)) applied.add('same ticks counted as one')
   if (isSame && !a.code.isTyped) return [combine(a, b, a, applied)]
 
-  const [storedByA, storedByB] = [a, b].map(({ news }) => news.flatMap(({ stored }) => stored ?? []))
-  const isExact = !storedByA?.length || !storedByB?.length || isDeepStrictEqual(storedByA, storedByB)
+  const [storedByA, storedByB] = [a, b].map(({ news }) =>
+    news.flatMap(({ stored }) => stored ?? [])
+  )
+  const isExact =
+    !storedByA?.length || !storedByB?.length || isDeepStrictEqual(storedByA, storedByB)
   if (!isExact) applied.add('upgrade was not exact')
   const isConflict = !isExact || (changesRest(a) && changesRest(b) && !isSame)
   if (isConflict && a.code.merge === 'none') {
@@ -173,8 +189,13 @@ function mergeSides(a: Side, b: Side, applied: Set<Rule>, staysApart: boolean): 
   if (!isDeepStrictEqual(own, longest) && a.lastBeat === b.lastBeat && a.lastBeat < Infinity)
     throw new Unpredicted('two lifetimes that end in the same beat')
   if (!isDeepStrictEqual(own, longest) && a.lastBeat !== b.lastBeat)
-    merged.rest = { ...merged.rest, replication: longest === undefined ? {} : { lifetime: longest } }
-  applied.add(changesRest(a) || changesRest(b) ? 'fields merged beside a change' : 'fields merged by type')
+    merged.rest = {
+      ...merged.rest,
+      replication: longest === undefined ? {} : { lifetime: longest }
+    }
+  applied.add(
+    changesRest(a) || changesRest(b) ? 'fields merged beside a change' : 'fields merged by type'
+  )
   return [merged]
 }
 
@@ -190,7 +211,8 @@ function siblings(a: Side, b: Side): Version[] {
     for (const name of TIMERS) {
       const due = mergeTimer(a, b, name, new Set())
       // Each sibling runs a one-shot timer for itself.
-      const isOwn = name === 'once' && (!touches(other, name) || touches(own, name) || hasRun(other))
+      const isOwn =
+        name === 'once' && (!touches(other, name) || touches(own, name) || hasRun(other))
       if (!isOwn) timers = withTimer(timers, name, due)
     }
     // A sibling that only ticks have written runs no timers.
@@ -209,11 +231,13 @@ function combine(a: Side, b: Side, kept: Side, applied: Set<Rule>): Version {
 
 function mergeTimer(a: Side, b: Side, name: TimerName, applied: Set<Rule>): number | undefined {
   const touching = [a, b].filter((side) => touches(side, name) || areSeparate(a, b))
-  if (touching.length === 1 && !(name === 'once' && hasRun(touching[0]!))) return touching[0]!.timers[name]
+  if (touching.length === 1 && !(name === 'once' && hasRun(touching[0]!)))
+    return touching[0]!.timers[name]
   const pending = [a, b].filter(({ timers }) => timers[name] !== undefined)
   const dues = pending.map(({ timers }) => timers[name]!)
   if (pending.length === 0) return undefined
-  if (touching.length === 2) applied.add(pending.length === 1 ? 'setting beat clearing' : 'both set a timer')
+  if (touching.length === 2)
+    applied.add(pending.length === 1 ? 'setting beat clearing' : 'both set a timer')
   if (name === 'repeat') return Math.max(...dues)
   if (touching.length === 2 || pending.length === 2) return Math.min(...dues)
   const runsAgain = pending[0]!.changes.some(({ kind }) => kind === 'request')

@@ -62,13 +62,24 @@ export function stateOf({ code, rest, fields }: Version) {
 }
 
 export function create(code: Code, replaced: readonly Version[]): Version {
-  const blank = { code, rest: { notes: [], n: 0 }, fields: NO_FIELDS, timers: {}, lastBeat: Infinity }
+  const blank = {
+    code,
+    rest: { notes: [], n: 0 },
+    fields: NO_FIELDS,
+    timers: {},
+    lastBeat: Infinity
+  }
   const version = { ...blank, events: eventsOf(replaced), isDeleted: false }
   return after(version, { kind: 'creation', cause: 'creation', changed: 'rest' })
 }
 
 /** @returns the same version if nothing changes, and undefined if the handler refuses */
-export function update(old: Version, changes: readonly Change[], now: Now, as: Event): Version | undefined {
+export function update(
+  old: Version,
+  changes: readonly Change[],
+  now: Now,
+  as: Event
+): Version | undefined {
   let { rest, fields, timers, lastBeat } = old
   for (const change of changes) {
     const changed = changeFields(fields, change, now.step)
@@ -78,7 +89,10 @@ export function update(old: Version, changes: readonly Change[], now: Now, as: E
     if (change.do === 'increment') rest = { ...rest, n: rest.n + 1 }
     if (change.do === 'setTimer') timers = withTimer(timers, change.name, change.at)
     if (change.do === 'clearTimer') timers = withTimer(timers, change.name, undefined)
-    if (change.do === 'lifetime' && !isDeepStrictEqual(rest.replication?.lifetime, change.lifetime)) {
+    if (
+      change.do === 'lifetime' &&
+      !isDeepStrictEqual(rest.replication?.lifetime, change.lifetime)
+    ) {
       const { lifetime } = change
       rest = { ...rest, replication: { lifetime } }
       if (typeof lifetime === 'number') lastBeat = now.beat + Math.floor(lifetime / BEAT_MS)
@@ -106,7 +120,10 @@ export function tick(old: Version, name: TimerName, until: number, now: Now): Ve
     increment: [{ do: 'increment' }],
     add: [{ do: 'add', amount: 1 }]
   }
-  return update({ ...old, timers }, changes[old.code.tick], now, { kind: 'tick', cause: `${name} ${due}` })!
+  return update({ ...old, timers }, changes[old.code.tick], now, {
+    kind: 'tick',
+    cause: `${name} ${due}`
+  })!
 }
 
 /** @returns undefined if onUpgrade throws */
@@ -144,12 +161,19 @@ export function onMerge(merged: Version, siblings: readonly Version[]): Version 
   }
   const isStrict = merged.code.merge === 'strict'
   const lifetimes = rests.map(({ replication }) => replication?.lifetime)
-  const ends = lifetimes.flatMap((lifetime) => (lifetime && typeof lifetime === 'object' ? lifetime.at : []))
+  const ends = lifetimes.flatMap((lifetime) =>
+    lifetime && typeof lifetime === 'object' ? lifetime.at : []
+  )
   if (isStrict) timers = { once: FAR }
   if (isStrict && ends.length > 0) {
     rest = { ...rest, replication: { lifetime: { at: Math.min(...ends) } } }
     lastBeat = beatOf(Math.min(...ends))
   }
-  const event = { kind: 'merge', cause: 'merge', changed: 'rest', touched: isStrict ? TIMERS : [] } as const
+  const event = {
+    kind: 'merge',
+    cause: 'merge',
+    changed: 'rest',
+    touched: isStrict ? TIMERS : []
+  } as const
   return after({ ...merged, rest, fields, timers, lastBeat }, event)
 }

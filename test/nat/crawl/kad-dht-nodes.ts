@@ -30,7 +30,11 @@ const commands = {
       services: {
         identify: identify(),
         ping: ping(),
-        dht: kadDHT({ clientMode: false, peerInfoMapper: passthroughMapper, initialQuerySelfInterval: HOUR })
+        dht: kadDHT({
+          clientMode: false,
+          peerInfoMapper: passthroughMapper,
+          initialQuerySelfInterval: HOUR
+        })
       }
     })
     nodes.set(name, node)
@@ -45,7 +49,10 @@ const commands = {
     const { routingTable } = services.dht as {
       routingTable: { kb: { toIterable(): Iterable<{ peerId: PeerId }> } }
     }
-    return [String(peerId), Array.from(routingTable.kb.toIterable(), (entry) => String(entry.peerId))]
+    return [
+      String(peerId),
+      Array.from(routingTable.kb.toIterable(), (entry) => String(entry.peerId))
+    ]
   }
 }
 

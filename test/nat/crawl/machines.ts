@@ -26,7 +26,11 @@ export async function startMachines(internet: Internet, kind: Kind) {
   const machines = await Array.fromAsync({ length: MACHINES }, async (_, at) => {
     const machine = await internet.server(`nodes ${at}`, 2 + at)
     const child = internet.start(machine, [join(import.meta.dirname, file)], program)
-    return { machine, child, lines: createInterface({ input: child.stdout! })[Symbol.asyncIterator]() }
+    return {
+      machine,
+      child,
+      lines: createInterface({ input: child.stdout! })[Symbol.asyncIterator]()
+    }
   })
   const call = async (command: string, name: number, ...args: unknown[]) => {
     const { child, lines } = machines[name % MACHINES]!

@@ -36,7 +36,9 @@ export async function runCrawl(internet: Internet, kind: Kind): Promise<void> {
   const out = mkdtempSync(join(tmpdir(), 'halley-crawl-'))
   process.once('exit', () => rmSync(out, { recursive: true }))
   const words = [LAUNCHER, 'lab', 'crawl', PROGRAMS[kind].flag, first, '--out', out, '--json']
-  const { answered, metrics, outcomes } = JSON.parse(await text(internet.start(crawler, words).stdout!))
+  const { answered, metrics, outcomes } = JSON.parse(
+    await text(internet.start(crawler, words).stdout!)
+  )
   const truth = await readTruth()
   const graph = execFileSync(PYTHON, ['-c', READ_GRAPH, join(out, 'graph.graphml')], {
     encoding: 'utf8',
@@ -61,7 +63,10 @@ export async function runCrawl(internet: Internet, kind: Kind): Promise<void> {
   assert.ok(stale > 0, 'the tables still list nodes that are gone')
   assert.equal(answered, found.size)
   assert.ok(wrongNodes <= 0.02 * truth.size, 'the census is within 2 %')
-  assert.ok(Math.abs(metrics['entries.mean'] - size) <= 0.1 * size, 'the sizes of tables are within 10 %')
+  assert.ok(
+    Math.abs(metrics['entries.mean'] - size) <= 0.1 * size,
+    'the sizes of tables are within 10 %'
+  )
   assert.ok(wrongEdges <= 0.1 * entries.length, 'the edges are within 10 %')
 }
 
@@ -70,7 +75,10 @@ async function buildNetwork(internet: Internet, kind: Kind) {
   const { call, start } = await startMachines(internet, kind)
   const nodes: Awaited<ReturnType<typeof start>>[] = []
   const meet = (at: number, count: number) => {
-    const others = Array.from({ length: count }, (_, step) => nodes[(at + 1 + step) % size]!.address)
+    const others = Array.from(
+      { length: count },
+      (_, step) => nodes[(at + 1 + step) % size]!.address
+    )
     return call('meet', nodes[at]!.name, others)
   }
   const readTruth = async (): Promise<Tables> =>
@@ -89,7 +97,13 @@ async function buildNetwork(internet: Internet, kind: Kind) {
     const { name, ip } = nodes[at]!
     const fresh = name + MACHINES * size
     await call('stop', name)
-    const ways: Parameters<typeof start>[] = [[fresh, ip], [name], [fresh, ip], [name, ip, PORT + 1], [fresh]]
+    const ways: Parameters<typeof start>[] = [
+      [fresh, ip],
+      [name],
+      [fresh, ip],
+      [name, ip, PORT + 1],
+      [fresh]
+    ]
     nodes[at] = await start(...ways[turn % ways.length]!)
   }
   for (const at of changed) await meet(at, meets)

@@ -46,7 +46,15 @@ export interface Recording {
 export const LATEST = '1812450b-0.5'
 
 /** A suffix names the rules that the workflow declared. 0.7.0 and 0.8.0 recorded the same bytes as ec452fce. */
-const RECORDINGS = ['be430ab1', 'f6bb5149', '3c16245f', 'ec452fce', '1812450b', '1812450b-0.3', LATEST]
+const RECORDINGS = [
+  'be430ab1',
+  'f6bb5149',
+  '3c16245f',
+  'ec452fce',
+  '1812450b',
+  '1812450b-0.3',
+  LATEST
+]
 
 export const HOUR_MS = 3_600_000
 
@@ -69,13 +77,18 @@ export const NETWORK = {
 }
 
 /** Does what is due at this hour. */
-export async function act(network: TestNetwork, plays: readonly Play[], hour: number): Promise<void> {
+export async function act(
+  network: TestNetwork,
+  plays: readonly Play[],
+  hour: number
+): Promise<void> {
   await Promise.all(
     plays.map(async ({ id, scene, startsAt, cancelsAt }) => {
       const run = (network.nodes[0] as TestNode).workflow('races', id)
       if (hour === startsAt) await run.start(scene)
       const names = SIGNALS[scene as keyof typeof SIGNALS][hour - startsAt]?.match(/\w/g) ?? []
-      for (const name of names) await run.signal(name, `${name} at ${hour - startsAt}`).catch(unlessEnded)
+      for (const name of names)
+        await run.signal(name, `${name} at ${hour - startsAt}`).catch(unlessEnded)
       if (hour === cancelsAt) await run.cancel('no longer needed').catch(unlessEnded)
     })
   )
@@ -86,7 +99,11 @@ export function unlessEnded(error: { readonly code?: string }): void {
 }
 
 /** Plays the hours after the stop, which was at `time`. */
-export async function finish(network: TestNetwork, plays: readonly Play[], time: number): Promise<Ending[]> {
+export async function finish(
+  network: TestNetwork,
+  plays: readonly Play[],
+  time: number
+): Promise<Ending[]> {
   const node = network.nodes[0] as TestNode
   for (let hour = 1; hour <= HOURS; hour++) {
     await network.advance(time + hour * HOUR_MS - network.time)

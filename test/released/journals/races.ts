@@ -27,8 +27,10 @@ const ledger = () => comet.object<Ledger>('ledger', comet.runId)
 const sleep = (minutes: number) => comet.sleep(minutes * MINUTE).then(() => `slept ${minutes}`)
 const timer = (minutes: number) =>
   new Promise((resolve) => setTimeout(resolve, minutes * MINUTE, `timer ${minutes}`))
-const receive = (name: string, minutes: number) => comet.receive(name, { timeout: minutes * MINUTE })
-const post = async (body: string) => (await fetch('https://echo.test/', { method: 'POST', body })).text()
+const receive = (name: string, minutes: number) =>
+  comet.receive(name, { timeout: minutes * MINUTE })
+const post = async (body: string) =>
+  (await fetch('https://echo.test/', { method: 'POST', body })).text()
 
 const SCENES = {
   /** A `receive` that has lost a race takes no signal until it is awaited again. */
@@ -47,7 +49,9 @@ const SCENES = {
     note(await Promise.race([timer(30), sleep(30), receive('never', 30)]))
     note(await Promise.race([sleep(45), timer(45), comet.receive('a')]))
     clearTimeout(setTimeout(note, MINUTE, 'cleared'))
-    await Promise.all([sleep(70), timer(20), timer(70), receive('never', 20)].map((wait) => wait.then(note)))
+    await Promise.all(
+      [sleep(70), timer(20), timer(70), receive('never', 20)].map((wait) => wait.then(note))
+    )
     clearInterval(interval)
     const timeout = AbortSignal.timeout(80 * MINUTE)
     const aborted = new Promise((_, reject) =>
@@ -65,7 +69,12 @@ const SCENES = {
       note(await Promise.any([ledger().refuse(), comet.receive('a'), sleep(90)]))
       note(await Promise.all([ledger().refuse(), post('lost'), sleep(10)]).catch(codeOf))
       note(await Promise.any([ledger().refuse(), ledger().refuse()]).catch(codeOf))
-      const all = await Promise.allSettled([ledger().add('all'), ledger().refuse(), post('all'), sleep(15)])
+      const all = await Promise.allSettled([
+        ledger().add('all'),
+        ledger().refuse(),
+        post('all'),
+        sleep(15)
+      ])
       note(all.map((one) => (one.status === 'fulfilled' ? one.value : codeOf(one.reason))))
     }
   },

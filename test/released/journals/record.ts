@@ -6,7 +6,16 @@
 import assert from 'node:assert/strict'
 import type { TestNode } from '@halley/testing'
 import type { ExportedObject, ExportedSend } from 'halley'
-import { act, finish, HOUR_MS, NETWORK, type Play, type Recording, SIGNALS, unlessEnded } from './plays.ts'
+import {
+  act,
+  finish,
+  HOUR_MS,
+  NETWORK,
+  type Play,
+  type Recording,
+  SIGNALS,
+  unlessEnded
+} from './plays.ts'
 import type { Scene } from './races.ts'
 import { classCode, released, save, sourceOf } from './recorder.ts'
 
@@ -67,7 +76,9 @@ const endings = await finish(network, plays, time)
 const sandbox = await createSandbox(TRIAL_SANDBOX)
 const runs: Recording['runs'][number][] = []
 // The age of an undisturbed run makes no difference to its whole journal, and neither does that of a cancellation.
-const whole = plays.filter(({ startsAt, cancelsAt }) => cancelsAt === 0 || (!cancelsAt && startsAt === 0))
+const whole = plays.filter(
+  ({ startsAt, cancelsAt }) => cancelsAt === 0 || (!cancelsAt && startsAt === 0)
+)
 for (const id of [...hurried, ...whole.map(({ id }) => id)]) {
   const run = node.workflow('races', id)
   const entries = await run.journal()

@@ -9,11 +9,15 @@ import { replayJournal, TRIAL_SANDBOX } from '@halley/testing/trial'
 import { LATEST, type Recording, readRecording, recordings } from './plays.ts'
 
 for (const [name, { code, runs }] of recordings())
-  test(`the journals of ${name} replay with the code that it has compiled`, () => replay(code, runs))
+  test(`the journals of ${name} replay with the code that it has compiled`, () =>
+    replay(code, runs))
 
 // A run that is resumed gets such code.
 test(`the journals of ${LATEST} replay with the same source, compiled today`, async () =>
-  replay(await readObject(join(import.meta.dirname, 'races.ts')), readRecording<Recording>(LATEST).runs))
+  replay(
+    await readObject(join(import.meta.dirname, 'races.ts')),
+    readRecording<Recording>(LATEST).runs
+  ))
 
 async function replay(code: string, runs: Recording['runs']): Promise<void> {
   assert.notEqual(runs.length, 0)

@@ -13,7 +13,8 @@ class Doubling extends TransformStream<string, string> {
 }
 
 async function race(): Promise<string> {
-  const body = (await fetch('https://echo.test/', { method: 'POST', body: 'text' })).body as ReadableStream
+  const body = (await fetch('https://echo.test/', { method: 'POST', body: 'text' }))
+    .body as ReadableStream
   const [left, right] = body.pipeThrough(new TextDecoderStream()).tee()
   const racers = {
     doubled: left.pipeThrough(new Doubling()).getReader().read(),
@@ -23,7 +24,9 @@ async function race(): Promise<string> {
     aborted: new TransformStream().writable.abort()
   }
   const order: string[] = []
-  await Promise.all(Object.entries(racers).map(([name, racer]) => racer.then(() => order.push(name))))
+  await Promise.all(
+    Object.entries(racers).map(([name, racer]) => racer.then(() => order.push(name)))
+  )
   return `${order.join(' ')}, code ${AbortSignal.abort().reason.code}`
 }
 

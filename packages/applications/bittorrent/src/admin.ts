@@ -224,7 +224,10 @@ export class TrackerAdmin {
     return { count, ...(denied.size > 0 && { denied: denied.size }) }
   }
 
-  async listHashes(name: string, { after, limit }: Paging): Promise<{ hashes: string[]; next?: string }> {
+  async listHashes(
+    name: string,
+    { after, limit }: Paging
+  ): Promise<{ hashes: string[]; next?: string }> {
     const list = this.#list(name)
     if (after !== undefined && !/^[\da-f]{40}$/.test(after))
       throw invalid('"after" has to be the "next" of a page')

@@ -47,7 +47,9 @@ export function within<T>(ms: number, request: Promise<T>): Promise<T> {
   const timer = setInterval(() => {
     waitedMs += STEP_MS
     if (waitedMs >= ms)
-      late.reject(new BittorrentError('SWARM_UNREACHABLE', `the network did not answer within ${ms} ms`))
+      late.reject(
+        new BittorrentError('SWARM_UNREACHABLE', `the network did not answer within ${ms} ms`)
+      )
   }, STEP_MS)
   return Promise.race([request, late.promise]).finally(() => clearInterval(timer))
 }

@@ -42,7 +42,8 @@ const BITTORRENT_COUNTS = {
     'announcements and counts that failed in the Halley network. Clients retry; look at the node’s own counters',
   trackerKeysRefused:
     'requests to a private tracker refused, because their key was missing, unknown, expired or revoked',
-  trackerTorrentsRefused: 'requests to the trackers refused, because their torrent is denied or not allowed',
+  trackerTorrentsRefused:
+    'requests to the trackers refused, because their torrent is denied or not allowed',
   trackerSignals: 'WebRTC offers and answers that the WebSocket tracker passed on',
   // The ledger and the policy (ledger/ledger.ts, policy/policy.ts).
   logWrites: 'writes to this gateway’s log, each with a batch of announcements to the trackers',
@@ -101,7 +102,8 @@ export class BittorrentCounts extends Counts<BittorrentCount> {
     this.history = new Announcements(now)
     this.#onFault = throttled(onFault, now)
     const kinds = new Map<string, (warning: string) => void>()
-    this.#warn = (kind, warning) => kinds.getOrInsertComputed(kind, () => throttled(onNotice, now))(warning)
+    this.#warn = (kind, warning) =>
+      kinds.getOrInsertComputed(kind, () => throttled(onNotice, now))(warning)
   }
 
   /** Counts an announcement that a tracker has accepted. */
@@ -115,7 +117,10 @@ export class BittorrentCounts extends Counts<BittorrentCount> {
     const [senders, raise] =
       whose === 'address' ? [ip, flag] : ['all addresses together', flag && `${flag}-all`]
     const advice = raise === undefined ? '' : `; ${raise} raises it`
-    this.#warn(`${whose} ${what}`, `${what} from ${senders} exceed the rate limit, and are refused${advice}`)
+    this.#warn(
+      `${whose} ${what}`,
+      `${what} from ${senders} exceed the rate limit, and are refused${advice}`
+    )
   }
 
   /** Warns that a queue is full. */
@@ -159,7 +164,8 @@ const GAUGES = {
   mainlineNodes: 'nodes in the routing table of the Mainline node',
   otherGateways:
     'other gateways of the network that the Mainline node names to clients, counted separately for IPv4 and IPv6',
-  networkSwarms: 'swarms with peers at the trackers of the whole network. Every gateway reports all of them',
+  networkSwarms:
+    'swarms with peers at the trackers of the whole network. Every gateway reports all of them',
   networkSeeds: 'seeds in these swarms',
   networkLeechers: 'leechers in these swarms',
   trackerSockets: 'open connections to this gateway’s WebSocket tracker'
@@ -170,7 +176,10 @@ export function metricsOf(
   counts: BittorrentCounts,
   read: () => Partial<Record<keyof typeof GAUGES, number>>
 ): Metric[] {
-  return [...metricsIn(BITTORRENT_COUNTS, 'counter', () => counts.all()), ...metricsIn(GAUGES, 'gauge', read)]
+  return [
+    ...metricsIn(BITTORRENT_COUNTS, 'counter', () => counts.all()),
+    ...metricsIn(GAUGES, 'gauge', read)
+  ]
 }
 
 function metricsIn(

@@ -94,7 +94,8 @@ export class TableSwarms implements Swarms {
   peers(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): FoundPeers {
     const find = () => this.#table.peers(infoHash, requester, want)
     const peers = find()
-    if (peers.length > 0 || this.#catchUps.take(requester.ip, steadyMs()) !== undefined) return peers
+    if (peers.length > 0 || this.#catchUps.take(requester.ip, steadyMs()) !== undefined)
+      return peers
     return within(LOOKUP_MS, this.#table.catchUp()).catch(tolerateOutage).then(find)
   }
 

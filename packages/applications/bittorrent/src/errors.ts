@@ -13,7 +13,8 @@ export const BITTORRENT_ERRORS = {
   SWARM_REFUSED: {
     means:
       'the object of the swarm refused the request, failed, or did not answer with peers; details: key, cause',
-    advice: '`cause` is the error code of the object. Correct the object given with `--tracker-object`.'
+    advice:
+      '`cause` is the error code of the object. Correct the object given with `--tracker-object`.'
   },
   SWARM_UNREACHABLE: {
     means: 'too few of the nodes that hold the swarm answered; details: key, cause',
@@ -74,7 +75,8 @@ export function hasCode(error: unknown, code: HalleyError['code']): boolean {
 /** Whether the network could not serve a request, as without a quorum or with full disks. */
 export function isOutage(error: unknown): error is BittorrentError {
   return (
-    error instanceof BittorrentError && (error.code === 'SWARM_BUSY' || error.code === 'SWARM_UNREACHABLE')
+    error instanceof BittorrentError &&
+    (error.code === 'SWARM_BUSY' || error.code === 'SWARM_UNREACHABLE')
   )
 }
 
@@ -87,8 +89,13 @@ export function tolerateOutage(error: unknown): BittorrentError {
 /** The error for a request to the network that failed. @param key of the object that the request was for */
 export function swarmError(key: string, error: unknown): BittorrentError {
   if (error instanceof BittorrentError) return error
-  const { code, message } = error instanceof HalleyError ? error : { code: 'UNKNOWN', message: String(error) }
-  const kind = BUSY.has(code) ? 'SWARM_BUSY' : REFUSED.has(code) ? 'SWARM_REFUSED' : 'SWARM_UNREACHABLE'
+  const { code, message } =
+    error instanceof HalleyError ? error : { code: 'UNKNOWN', message: String(error) }
+  const kind = BUSY.has(code)
+    ? 'SWARM_BUSY'
+    : REFUSED.has(code)
+      ? 'SWARM_REFUSED'
+      : 'SWARM_UNREACHABLE'
   return new BittorrentError(kind, `${key}: ${message}`, { key, cause: code }, error)
 }
 

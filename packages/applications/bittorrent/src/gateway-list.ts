@@ -90,7 +90,9 @@ function ipsOf({ ip }: Endpoint, multiaddrs: readonly string[]): string[] {
   const advertised = direct.flatMap((address) => /^\/ip[46]\/([^/]+)/.exec(address)?.[1] ?? [])
   const interfaces = machineAddresses()
   const all = new Set([...advertised, ...interfaces.map(({ address }) => address)].map(canonicalIp))
-  const usable = [...all].filter((one) => familyOf(one) === familyOf(ip) && !one.startsWith('fe80:'))
+  const usable = [...all].filter(
+    (one) => familyOf(one) === familyOf(ip) && !one.startsWith('fe80:')
+  )
   // Public addresses reach more clients than private ones, and those more than loopback.
   return usable.sort((a, b) => scopeOf(b) - scopeOf(a)).slice(0, MAX_ADDRESSES)
 }

@@ -103,7 +103,11 @@ export async function closeHttp(server: Server): Promise<void> {
 }
 
 /** @returns the port @throws BittorrentError PORT_IN_USE, LISTEN_FAILED */
-export async function listenHttp(server: Server, at: Endpoint, isDualStack: boolean): Promise<number> {
+export async function listenHttp(
+  server: Server,
+  at: Endpoint,
+  isDualStack: boolean
+): Promise<number> {
   const options = { host: at.ip, backlog: BACKLOG, ipv6Only: at.ip.includes(':') && !isDualStack }
   server.listen({ ...options, port: at.port })
   await once(server, 'listening').catch((error) => {

@@ -6,7 +6,12 @@ export type { AnnouncementsView } from './inspect/announcements.ts'
 export type { PeersPage } from './inspect/inspector.ts'
 export type { SwarmsPage } from './inspect/listing.ts'
 export { HalleyItems } from './items/halley-items.ts'
-export { type Mainline, type MainlineOptions, startMainline, type Transport } from './mainline/start.ts'
+export {
+  type Mainline,
+  type MainlineOptions,
+  startMainline,
+  type Transport
+} from './mainline/start.ts'
 export { type MainlineWalker, walkMainline } from './mainline/walk.ts'
 export { HashList } from './policy/hash-list.ts'
 export type { Settings } from './policy/rules.ts'

@@ -17,7 +17,10 @@ const READ_MS = 10_000
  * @param now milliseconds of the monotonic clock
  * @returns whether a peer at a private address is accepted
  */
-export function privatePeers(places: readonly Endpoint[], now: () => number): (ip: string) => boolean {
+export function privatePeers(
+  places: readonly Endpoint[],
+  now: () => number
+): (ip: string) => boolean {
   if (places.some(({ ip }) => isLocal(ip))) return () => true
   if (!places.some(({ ip }) => ip === '0.0.0.0' || ip === '::')) return () => false
   let networks = ownNetworks()

@@ -44,7 +44,10 @@ export class RateLimit {
    * @returns undefined if it is allowed, otherwise whose limit is reached
    */
   take(ip: string, now: number, isServed = true): 'address' | 'all' | undefined {
-    const own = this.#addresses.getOrInsertComputed(holderOf(ip), () => new TokenBucket(this.#address, now))
+    const own = this.#addresses.getOrInsertComputed(
+      holderOf(ip),
+      () => new TokenBucket(this.#address, now)
+    )
     const common = this.#all.refill(now)
     if (own.refill(now) < 1) {
       if (!isLocal(ip) || common - 1 < this.#reserve) return 'address'

@@ -68,7 +68,9 @@ export class SharedMap {
   /** Gives a name its first value. It loses to every write, and to earlier proposals, even those that this node has not seen. */
   propose(name: string, value: Value): Promise<void> {
     // A proposal's time is negative. So it loses to any write, and to a proposal with a smaller clock reading.
-    return this.#put({ [name]: value }, (heldAt) => (heldAt === undefined ? -this.#now() : undefined))
+    return this.#put({ [name]: value }, (heldAt) =>
+      heldAt === undefined ? -this.#now() : undefined
+    )
   }
 
   #put(
@@ -96,7 +98,10 @@ export function valuesOf(read: GetResult | undefined): (Value | undefined)[] {
 }
 
 /** Reads this node's copy of a key, which needs no quorum. Undefined if it has none. */
-export async function ownCopy(node: Pick<HalleyNode, 'get'>, key: string): Promise<GetResult | undefined> {
+export async function ownCopy(
+  node: Pick<HalleyNode, 'get'>,
+  key: string
+): Promise<GetResult | undefined> {
   try {
     return await node.get(key, { ownCopy: true })
   } catch (error) {
@@ -117,7 +122,10 @@ export class Serial {
 }
 
 /** Calls `act` for each item, a few at a time, and again if the node is busy. */
-export function inParallel<T>(items: Iterable<T>, act: (item: T) => Promise<unknown>): Promise<void> {
+export function inParallel<T>(
+  items: Iterable<T>,
+  act: (item: T) => Promise<unknown>
+): Promise<void> {
   // All calls end before the first failure is passed on, so that a retry does not overlap with them.
   return eachOf(items, { atOnce: 4, onFailure: 'continue' }, (item) => whileBusy(() => act(item)))
 }

@@ -83,14 +83,22 @@ export interface Bittorrent {
 }
 
 /** @throws MainlineError ADDRESS_INVALID; BittorrentError PORT_IN_USE, LISTEN_FAILED; HalleyError CODE_INVALID */
-export async function startBittorrent(node: HalleyNode, options: BittorrentOptions): Promise<Bittorrent> {
+export async function startBittorrent(
+  node: HalleyNode,
+  options: BittorrentOptions
+): Promise<Bittorrent> {
   const { mainline: listen = [], bootstrap = [], trackerObject, rates = {}, folder } = options
   const onNotice = guarded(options.onNotice ?? (() => {}))
   const { trackerProxies: proxies = [], trackerProximity = false } = options
   const trackers = [options.tracker ?? []].flat()
-  const given = trackerObject === undefined ? undefined : await checkTrackerCode(trackerObject, wallMs)
+  const given =
+    trackerObject === undefined ? undefined : await checkTrackerCode(trackerObject, wallMs)
   const code = await readFile(new URL('./swarm/swarm.aso.js', import.meta.url), 'utf8')
-  const counts = new BittorrentCounts(options.onFault && guarded(options.onFault), steadyMs, onNotice)
+  const counts = new BittorrentCounts(
+    options.onFault && guarded(options.onFault),
+    steadyMs,
+    onNotice
+  )
   const { now, stop: stopClock } = networkClock(node)
   const proxyWarnings = new ProxyWarnings(onNotice)
   const load = new GatewayLoad(options.meter, counts)
@@ -132,7 +140,8 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   let feedFailure: string | undefined
   const feedFailed = ({ message, code = message }: Error & { code?: string }) => {
     counts.add('feedFailures')
-    if (code !== feedFailure) onNotice(`new entries wait to be added to the trackers’ feed: ${message}`)
+    if (code !== feedFailure)
+      onNotice(`new entries wait to be added to the trackers’ feed: ${message}`)
     feedFailure = code
   }
   const publish = () => {
@@ -146,7 +155,11 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
           publishing = undefined
         })
   }
-  const timers = [stopClock, every(PUBLISH_MS, publish), every(EXPIRED_KEYS_MS, () => keyEnforcement.begin())]
+  const timers = [
+    stopClock,
+    every(PUBLISH_MS, publish),
+    every(EXPIRED_KEYS_MS, () => keyEnforcement.begin())
+  ]
   const stopping = new AbortController()
   const stop = async () => {
     stopping.abort()
@@ -187,10 +200,16 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
         transport: load.udp(),
         rates,
         counts,
-        proximity: options.proximity ? { now, secret: () => policy.secrets[0] as string } : undefined,
+        proximity: options.proximity
+          ? { now, secret: () => policy.secrets[0] as string }
+          : undefined,
         folder
       })
-      gatewayList = joinGatewayList(node, mainline, { now, counts, multiaddrs: () => node.addresses() })
+      gatewayList = joinGatewayList(node, mainline, {
+        now,
+        counts,
+        multiaddrs: () => node.addresses()
+      })
     }
     if (trackers.length > 0)
       tracker = await startTracker({

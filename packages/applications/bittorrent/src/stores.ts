@@ -92,7 +92,8 @@ export class Stores {
   /** Removes the peers of refused torrents from the tables. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
   async endRefused(): Promise<void> {
     const { policy, table, dhtTable } = this.#parts
-    for (const keeper of this.#arrangement?.keepers ?? []) keeper.dropRefused((hash) => policy.admits(hash))
+    for (const keeper of this.#arrangement?.keepers ?? [])
+      keeper.dropRefused((hash) => policy.admits(hash))
     await Promise.all([table.endRefused(policy), dhtTable.endRefused(policy)])
   }
 
@@ -177,11 +178,14 @@ export class Stores {
     const report = this.#reporter('failed')
     const onError = ({ code, message, details }: BittorrentError) => {
       // REFUSED is the object's own decision.
-      if (code === 'SWARM_REFUSED' ? details.cause !== 'REFUSED' : details.cause === 'BUDGET_EXCEEDED')
+      if (
+        code === 'SWARM_REFUSED' ? details.cause !== 'REFUSED' : details.cause === 'BUDGET_EXCEEDED'
+      )
         report(message)
     }
     // Gateways may be started with different files, and would replace each other's code for ever.
-    const store = object === given ? node : upgrading(node, object.code, this.#reporter('was not deployed'))
+    const store =
+      object === given ? node : upgrading(node, object.code, this.#reporter('was not deployed'))
     const options = { code: object.code, declared: object, counts, load, onError }
     const dht = new SwarmKeeper(store, options)
     const joined = new SwarmKeeper(store, { ...options, prefix: `${TRACKER_PREFIX}swarm/` })

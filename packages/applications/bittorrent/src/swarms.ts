@@ -11,7 +11,9 @@ export const EVENTS = ['started', 'stopped', 'completed'] as const
 
 /** The key of a swarm in a map: its family as one character, and then its info-hash. */
 export function swarmName(infoHash: Uint8Array, family: Family): string {
-  return family + Buffer.from(infoHash.buffer, infoHash.byteOffset, infoHash.length).toString('latin1')
+  return (
+    family + Buffer.from(infoHash.buffer, infoHash.byteOffset, infoHash.length).toString('latin1')
+  )
 }
 
 export interface SwarmPeer extends Endpoint {
@@ -124,7 +126,11 @@ export interface Admission {
 export interface TrackerSwarms extends Pick<Swarms, 'announce' | 'timing'> {
   offer(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Offer | Promise<Offer>
   /** How many of the peers that a client wants should be of the other IP version. Absent if a tracker object chooses them. */
-  placesForOther?(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): number | Promise<number>
+  placesForOther?(
+    infoHash: Uint8Array,
+    requester: Endpoint,
+    want: PeerQuery
+  ): number | Promise<number>
   /**
    * Takes the place of `announce` and `offer` if a tracker object decides who joins.
    * @param announcementOf is called when the peer is stored, with the interval that the object has chosen

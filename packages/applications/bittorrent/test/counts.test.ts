@@ -19,8 +19,12 @@ test('counts: packets, queries and answers of the Mainline node are counted', as
   await wired.receive(encode({ r: { id: OTHER }, t: 'zz', y: 'r' }))
   await wired.ask('announce_peer', { info_hash: HASH, port: 1, token: 'wrong' })
   await wired.ask('nothing_known')
-  const { packetsIn, packetsOut, packetsDropped, answersUnasked, pings, refusedWrong } = wired.counts.all()
-  assert.deepEqual([packetsIn, packetsDropped, answersUnasked, pings, refusedWrong], [5, 1, 1, 1, 2])
+  const { packetsIn, packetsOut, packetsDropped, answersUnasked, pings, refusedWrong } =
+    wired.counts.all()
+  assert.deepEqual(
+    [packetsIn, packetsDropped, answersUnasked, pings, refusedWrong],
+    [5, 1, 1, 1, 2]
+  )
   assert.equal(packetsOut, wired.sent.length)
 })
 
@@ -32,7 +36,8 @@ test('counts: refused announcements and shortened answers are counted', async ()
   const { refusedOften, refusedWrong } = wired.counts.all()
   assert.deepEqual([refusedOften, refusedWrong], [3, max])
   await wired.swarms.announce(HASH, { ip: '8.8.4.4', port: 1 }, {})
-  for (let port = 1; port < 50; port++) await wired.swarms.announce(HASH, { ip: '8.8.8.8', port }, {})
+  for (let port = 1; port < 50; port++)
+    await wired.swarms.announce(HASH, { ip: '8.8.8.8', port }, {})
   await wired.ask('get_peers', { info_hash: HASH }, '1.1.1.1')
   wired.wait(PROOF_MS)
   assert.equal(wired.counts.all().answersCut, 1)
@@ -45,7 +50,9 @@ test('counts: durable and refused announcements of the trackers are counted', as
   })
   const core = coreOver(swarms, { acceptsLocal: () => false, counts })
   await core.announce({ ip: '8.8.4.4', port: 7 }, { infoHash: HASH })
-  const refused = await core.announce({ ip: '10.0.0.4', port: 7 }, { infoHash: HASH }).catch((error) => error)
+  const refused = await core
+    .announce({ ip: '10.0.0.4', port: 7 }, { infoHash: HASH })
+    .catch((error) => error)
   assert.equal(core.reasonOf(refused), 'address is private')
   const { trackerAnnouncements, trackerRefused } = counts.all()
   assert.deepEqual([trackerAnnouncements, trackerRefused], [1, 1])
@@ -73,5 +80,8 @@ test('counts: each counter is a metric', async () => {
   const metrics = metricsOf(counts, () => ({ swarms: 1, peers: 2, mainlineNodes: 3 }))
   const read = Object.fromEntries(metrics.map(({ name, read }) => [name, read()]))
   assert.equal(read.bittorrent_get_peers, 5)
-  assert.deepEqual([read.bittorrent_swarms, read.bittorrent_peers, read.bittorrent_mainline_nodes], [1, 2, 3])
+  assert.deepEqual(
+    [read.bittorrent_swarms, read.bittorrent_peers, read.bittorrent_mainline_nodes],
+    [1, 2, 3]
+  )
 })

@@ -56,7 +56,10 @@ test('queries wait once for the policy, and get no peers until it is known', asy
     }
     loading = undefined
     policy.resolve()
-    assert.deepEqual(await (isLate ? shown(1) : first), isLate ? [[1, 3], [1, 3], 2] : [[1], [1], 2])
+    assert.deepEqual(
+      await (isLate ? shown(1) : first),
+      isLate ? [[1, 3], [1, 3], 2] : [[1], [1], 2]
+    )
   }
 })
 
@@ -82,7 +85,10 @@ test('joined with the trackers, some lookups of an unknown swarm read the other 
     await there!.announce(hash(1), atPort(port, `10.0.0.${port}`), { isPublic: true })
   assert.deepEqual(portsOf(await here!.peers(hash(1), CLIENT, WANT)), [1, 2])
   assert.ok(Array.isArray(here!.peers(hash(1), CLIENT, WANT)))
-  assert.deepEqual([portsOf(await here!.allPeers(hash(1), 4, 9)), here!.sample(9)], [[1, 2], [hash(1)]])
+  assert.deepEqual(
+    [portsOf(await here!.allPeers(hash(1), 4, 9)), here!.sample(9)],
+    [[1, 2], [hash(1)]]
+  )
   network.fails = () => true
   const lookups = range(200).map(() => here!.peers(hash(2), CLIENT, WANT))
   assert.deepEqual([lookups[0] instanceof Promise, Array.isArray(lookups.at(-1))], [true, true])
@@ -113,8 +119,14 @@ test('follow-ups begin after a wait, at a limited rate, and end when all clients
   for (const swarm of range(rate.size + 1)) for (const port of [1, 2]) ask(swarm, port, 0)
   ask(1, 3, waitMs - 1)
   listed = [1, 2, 3]
-  assert.deepEqual([run(waitMs - 1), run(waitMs), followUps.isWaiting], [[], range(rate.size), true])
-  assert.deepEqual([run(2 * waitMs), run(3 * waitMs), followUps.isWaiting], [[rate.size + 1], [], false])
+  assert.deepEqual(
+    [run(waitMs - 1), run(waitMs), followUps.isWaiting],
+    [[], range(rate.size), true]
+  )
+  assert.deepEqual(
+    [run(2 * waitMs), run(3 * waitMs), followUps.isWaiting],
+    [[rate.size + 1], [], false]
+  )
 })
 
 test('a gateway that has joined Mainline stores the announcements that its clients have made there, with proximity only', async (t) => {
@@ -134,7 +146,8 @@ test('a gateway that has joined Mainline stores the announcements that its clien
         queueMicrotask(() => received(encode(message), { address: ip, port }))
       const send = (packet: Uint8Array, to: Endpoint) => {
         const { q, t } = plain(decode(Buffer.from(packet))) as Record<string, Buffer>
-        if (q !== undefined) deliver({ r: { id: hash(to.port), values: listed }, t: t!, y: 'r' }, to)
+        if (q !== undefined)
+          deliver({ r: { id: hash(to.port), values: listed }, t: t!, y: 'r' }, to)
       }
       return { local, send, close: async () => {} }
     }
@@ -154,6 +167,9 @@ test('a gateway that has joined Mainline stores the announcements that its clien
     now += FOLLOW_UPS.waitMs
     t.mock.timers.tick(50)
     await idle()
-    assert.deepEqual(await swarms.allPeers(hash(7), 4, 9), hasProximity ? [{ ...atPort(1), seed: true }] : [])
+    assert.deepEqual(
+      await swarms.allPeers(hash(7), 4, 9),
+      hasProximity ? [{ ...atPort(1), seed: true }] : []
+    )
   }
 })

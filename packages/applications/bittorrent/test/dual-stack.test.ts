@@ -16,7 +16,8 @@ import { announcePath, browser, UdpClient } from './tracker/client.ts'
 const v4 = (host: number) => `198.18.0.${host}`
 const v6 = (host: number) => `2001:db8:${host}::1`
 /** The query of a client with a peer id of its own. */
-const as = (client: number, more = '&left=1') => `&peer_id=${String(client).padStart(20, 'c')}${more}`
+const as = (client: number, more = '&left=1') =>
+  `&peer_id=${String(client).padStart(20, 'c')}${more}`
 /** How many peers of IPv4 and of IPv6 an answer has. */
 const split = ({ offered }: { offered: string[] }) =>
   [false, true].map((isSix) => offered.filter((peer) => peer.startsWith('[') === isSix).length)
@@ -35,29 +36,35 @@ test('a gateway', async (t) => {
     return hash
   }
 
-  await t.test('offers a client by HTTP the seed of the other IP version, also with proximity', async () => {
-    await using near = await proxiedGateway(node, { trackerProximity: true })
-    // Proximity probes each client, so these have addresses of this machine.
-    for (const { announce } of [gateway, near])
-      for (const [seed, client, offered] of [
-        ['127.0.0.1', '::1', '127.0.0.1:1'],
-        ['::1', '127.0.0.1', '[::1]:1']
-      ] as const) {
-        const hash = randomBytes(20)
-        await announce(hash, seed, 1, as(1, '&left=0'))
-        assert.deepEqual((await announce(hash, client, 1, as(2))).offered, [offered])
-      }
-  })
+  await t.test(
+    'offers a client by HTTP the seed of the other IP version, also with proximity',
+    async () => {
+      await using near = await proxiedGateway(node, { trackerProximity: true })
+      // Proximity probes each client, so these have addresses of this machine.
+      for (const { announce } of [gateway, near])
+        for (const [seed, client, offered] of [
+          ['127.0.0.1', '::1', '127.0.0.1:1'],
+          ['::1', '127.0.0.1', '[::1]:1']
+        ] as const) {
+          const hash = randomBytes(20)
+          await announce(hash, seed, 1, as(1, '&left=0'))
+          assert.deepEqual((await announce(hash, client, 1, as(2))).offered, [offered])
+        }
+    }
+  )
 
-  await t.test('lists peers of both versions for a client that wants no compact answer', async () => {
-    const hash = await swarmOf(1, 1)
-    const path = `/announce?info_hash=${hash.toString('hex').replace(/../g, '%$&')}&port=0&compact=0${as(9)}`
-    const { peers } = await gateway.ask(path, v6(9))
-    assert.deepEqual(
-      peers.map(({ ip }: { ip: Buffer }) => String(ip)),
-      [v4(1), v6(1)]
-    )
-  })
+  await t.test(
+    'lists peers of both versions for a client that wants no compact answer',
+    async () => {
+      const hash = await swarmOf(1, 1)
+      const path = `/announce?info_hash=${hash.toString('hex').replace(/../g, '%$&')}&port=0&compact=0${as(9)}`
+      const { peers } = await gateway.ask(path, v6(9))
+      assert.deepEqual(
+        peers.map(({ ip }: { ip: Buffer }) => String(ip)),
+        [v4(1), v6(1)]
+      )
+    }
+  )
 
   await t.test('keeps to the list if a peer of the other version has no id', six, async (t) => {
     await using both = await proxiedGateway(node, { mainline: ['127.0.0.1:0', '[::1]:0'] })
@@ -119,7 +126,10 @@ test('a gateway', async (t) => {
     const hash = randomBytes(20)
     await announce(hash, v4(1), 1, as(1))
     assert.deepEqual((await announce(hash, v6(1), 1, as(1))).offered, [])
-    assert.deepEqual((await announce(hash, v6(2), 2, as(1))).offered, [`${v4(1)}:1`, `[${v6(1)}]:1`])
+    assert.deepEqual((await announce(hash, v6(2), 2, as(1))).offered, [
+      `${v4(1)}:1`,
+      `[${v6(1)}]:1`
+    ])
   })
 
   await t.test('keeps no place for that address', async () => {
@@ -129,20 +139,27 @@ test('a gateway', async (t) => {
     assert.deepEqual(split(await announce(hash, v6(99), 1, as(99, '&left=1&numwant=4'))), [0, 4])
   })
 
-  await t.test('answers by UDP with one IP version, in a packet of at most 1,280 bytes', six, async () => {
-    await using both = await proxiedGateway(node, { tracker: ['127.0.0.1:0', '[::1]:0'] })
-    const hash = await swarmOf(210, 80)
-    for (const [index, headers, width, peers] of [
-      [0, 28, 6, 200],
-      [1, 48, 18, 67]
-    ] as const) {
-      await using udp = new UdpClient(both.trackers[index]!)
-      await eventually(async () => {
-        const { rest } = await udp.announce(await udp.connect(), hash, 0, { max: 500 })
-        assert.deepEqual([(rest.length - 12) / width, headers + 8 + rest.length <= 1_280], [peers, true])
-      })
+  await t.test(
+    'answers by UDP with one IP version, in a packet of at most 1,280 bytes',
+    six,
+    async () => {
+      await using both = await proxiedGateway(node, { tracker: ['127.0.0.1:0', '[::1]:0'] })
+      const hash = await swarmOf(210, 80)
+      for (const [index, headers, width, peers] of [
+        [0, 28, 6, 200],
+        [1, 48, 18, 67]
+      ] as const) {
+        await using udp = new UdpClient(both.trackers[index]!)
+        await eventually(async () => {
+          const { rest } = await udp.announce(await udp.connect(), hash, 0, { max: 500 })
+          assert.deepEqual(
+            [(rest.length - 12) / width, headers + 8 + rest.length <= 1_280],
+            [peers, true]
+          )
+        })
+      }
     }
-  })
+  )
 
   await t.test('lets "three at a time" count the whole swarm', async () => {
     for (const perClient of ['true', '{ strict: true, dualStack: true }']) {
@@ -171,7 +188,10 @@ test('a gateway', async (t) => {
       assert.deepEqual(split(await announce(hash, v4(99), 0, '&numwant=3')), [1, 2])
       await admin.deploy(policy('true', 'peers.sort((a, b) => b.ip.localeCompare(a.ip))'))
       await using udp = new UdpClient(gateway.tracker)
-      assert.equal((await udp.announce(await udp.connect(), hash, 0, { max: 3 })).rest.length, 12 + 3 * 6)
+      assert.equal(
+        (await udp.announce(await udp.connect(), hash, 0, { max: 3 })).rest.length,
+        12 + 3 * 6
+      )
     }
   )
 
@@ -212,59 +232,71 @@ test('a gateway', async (t) => {
     }
   )
 
-  await t.test("serves a client's own version if the other version's object answers wrongly", async () => {
-    await admin.deploy(`export default { all: [],
+  await t.test(
+    "serves a client's own version if the other version's object answers wrongly",
+    async () => {
+      await admin.deploy(`export default { all: [],
       onPut() { this.onUpdate(this) },
       onUpdate({ news }) { for (let at = 0; at < news.peers.length; at += 16) this.all.push(...news.peers.slice(at, at + 6)) },
       onGet() { return { seeds: new Uint8Array(), leechers: new Uint8Array(this.all) } } }`)
-    const hash = await swarmOf(2, 1)
-    await eventually(async () => assert.deepEqual(split(await announce(hash, v4(99), 0, as(99))), [2, 0]))
-    await eventually(async () => assert.match(gateway.notices.join(), /tracker object failed/))
-    gateway.notices.splice(0)
-  })
-
-  await t.test('varies its intervals by up to a tenth, but only if the operator says so', async (t) => {
-    await admin.removeObject()
-    await using udp = new UdpClient(gateway.tracker)
-    const [id, hash, denied] = [await udp.connect(), randomBytes(20), randomBytes(20)]
-    await admin.replaceList('deny', [denied.toString('hex')])
-    const web = await browser(t, gateway.tracker, hash, 'a')
-    const intervalsAt = async (random: number) => {
-      const { mock } = t.mock.method(Math, 'random', () => random)
-      const http = await announce(hash, v4(1), 1)
-      const all = [
-        http.interval,
-        (await udp.announce(id, hash, 1)).rest.readUInt32BE(),
-        (await announce(denied, v4(1), 1)).interval,
-        http['min interval'],
-        (await web.ask()).interval
-      ]
-      mock.restore()
-      return all
+      const hash = await swarmOf(2, 1)
+      await eventually(async () =>
+        assert.deepEqual(split(await announce(hash, v4(99), 0, as(99))), [2, 0])
+      )
+      await eventually(async () => assert.match(gateway.notices.join(), /tracker object failed/))
+      gateway.notices.splice(0)
     }
-    assert.deepEqual(await intervalsAt(0), [1_800, 1_800, 1_800, 60, 120])
-    await admin.configure({ varyInterval: true })
-    assert.deepEqual(await intervalsAt(0), [1_620, 1_620, 1_620, 54, 108])
-    assert.deepEqual(await intervalsAt(0.9999), [1_980, 1_980, 1_980, 66, 132])
-    await admin.deploy(policy('true', '({ peers, interval: 600 })'))
-    assert.deepEqual((await intervalsAt(0)).slice(0, 2), [600, 600], 'an object’s interval stays')
-    await admin.removeObject()
-    await admin.configure({ varyInterval: false })
-    assert.deepEqual(await intervalsAt(0), [1_800, 1_800, 1_800, 60, 120])
-  })
+  )
+
+  await t.test(
+    'varies its intervals by up to a tenth, but only if the operator says so',
+    async (t) => {
+      await admin.removeObject()
+      await using udp = new UdpClient(gateway.tracker)
+      const [id, hash, denied] = [await udp.connect(), randomBytes(20), randomBytes(20)]
+      await admin.replaceList('deny', [denied.toString('hex')])
+      const web = await browser(t, gateway.tracker, hash, 'a')
+      const intervalsAt = async (random: number) => {
+        const { mock } = t.mock.method(Math, 'random', () => random)
+        const http = await announce(hash, v4(1), 1)
+        const all = [
+          http.interval,
+          (await udp.announce(id, hash, 1)).rest.readUInt32BE(),
+          (await announce(denied, v4(1), 1)).interval,
+          http['min interval'],
+          (await web.ask()).interval
+        ]
+        mock.restore()
+        return all
+      }
+      assert.deepEqual(await intervalsAt(0), [1_800, 1_800, 1_800, 60, 120])
+      await admin.configure({ varyInterval: true })
+      assert.deepEqual(await intervalsAt(0), [1_620, 1_620, 1_620, 54, 108])
+      assert.deepEqual(await intervalsAt(0.9999), [1_980, 1_980, 1_980, 66, 132])
+      await admin.deploy(policy('true', '({ peers, interval: 600 })'))
+      assert.deepEqual((await intervalsAt(0)).slice(0, 2), [600, 600], 'an object’s interval stays')
+      await admin.removeObject()
+      await admin.configure({ varyInterval: false })
+      assert.deepEqual(await intervalsAt(0), [1_800, 1_800, 1_800, 60, 120])
+    }
+  )
 })
 
 test('during an outage, peers of the other version are worth an answer', async () => {
   const outage = new BittorrentError('SWARM_UNREACHABLE', 'no quorum')
   const swarms = new ObjectSwarms({
     announce: () => Promise.reject(outage),
-    peers: (_hash, _client, { family }) => (family === 4 ? [{ ip: v4(1), port: 1, seed: true }] : []),
+    peers: (_hash, _client, { family }) =>
+      family === 4 ? [{ ip: v4(1), port: 1, seed: true }] : [],
     allPeers: async () => [],
     sample: () => [],
     counts: () => ({ seeds: 0, leechers: 0, completed: 0 }),
     scrape: () => Promise.reject(outage)
   })
   const core = new TrackerCore({ swarms, acceptsLocal: () => true, now: () => 0 })
-  const offer = await core.announce({ ip: v6(1), port: 1 }, { infoHash: randomBytes(20), protocol: 'http' })
+  const offer = await core.announce(
+    { ip: v6(1), port: 1 },
+    { infoHash: randomBytes(20), protocol: 'http' }
+  )
   assert.deepEqual([offer.otherPeers?.length, offer.interval], [6, 60])
 })

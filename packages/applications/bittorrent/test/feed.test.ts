@@ -24,7 +24,8 @@ async function start(t: TestContext) {
     put: async (key: string, options: { value?: unknown }) => {
       if (faults.requests) throw new HalleyError('NO_MAJORITY', 'planted')
       const result = await ordered.put(key, options as never)
-      if (faults.answers && 'batch' in (options.value as object)) throw new HalleyError('TIMEOUT', 'planted')
+      if (faults.answers && 'batch' in (options.value as object))
+        throw new HalleyError('TIMEOUT', 'planted')
       return result as never
     }
   }
@@ -34,13 +35,31 @@ async function start(t: TestContext) {
 function report(
   { traffic }: Gateway,
   uploaded: number,
-  { torrent = 1, id = '-XX0001-', ...more }: Partial<Report> & { torrent?: number; id?: string } = {}
+  {
+    torrent = 1,
+    id = '-XX0001-',
+    ...more
+  }: Partial<Report> & { torrent?: number; id?: string } = {}
 ) {
-  const names = { key: 'ann', infoHash: Buffer.alloc(20, torrent), peerId: Buffer.from(id.padEnd(20, 'x')) }
-  return traffic.report({ ...names, bytes: [uploaded, 0], channel: '4', lifetimeMs: 2_700_000, ...more })
+  const names = {
+    key: 'ann',
+    infoHash: Buffer.alloc(20, torrent),
+    peerId: Buffer.from(id.padEnd(20, 'x'))
+  }
+  return traffic.report({
+    ...names,
+    bytes: [uploaded, 0],
+    channel: '4',
+    lifetimeMs: 2_700_000,
+    ...more
+  })
 }
 
-async function sumAt({ feed }: Gateway, name: 'uploaded' | 'seedingSeconds' | 'completed', key = 'ann') {
+async function sumAt(
+  { feed }: Gateway,
+  name: 'uploaded' | 'seedingSeconds' | 'completed',
+  key = 'ann'
+) {
   const { entries } = await feed.read(0, 10_000)
   return entries.reduce((sum, entry) => sum + (entry.key === key ? entry[name] : 0), 0)
 }
@@ -82,7 +101,10 @@ test('a reader that resumes gets each credit once and in order, whatever crashes
     await send(at, user).catch(planted)
     // In the last case, the gateway crashes before anybody has published its entry.
     if (fault !== 4)
-      await Promise.all([resume(at, 2).catch(planted), gateways[(at + 1) % 3]!.feed.publish().catch(planted)])
+      await Promise.all([
+        resume(at, 2).catch(planted),
+        gateways[(at + 1) % 3]!.feed.publish().catch(planted)
+      ])
     if (fault >= 2 && fault <= 4) {
       gateways[at]!.crash()
       gateways[at] = network.gateway(`gateway ${at}${index % 2 ? '' : ` of step ${index}`}`)
@@ -123,7 +145,9 @@ test('a backlog is published in batches, and a reader is told if its position is
 
 test('a row that inflates to more than a batch is refused', async (t) => {
   const { network } = await start(t)
-  const rows = [{ key: `batch/${'1'.padStart(16, '0')}`, value: deflateRawSync(Buffer.alloc(1_000_000)) }]
+  const rows = [
+    { key: `batch/${'1'.padStart(16, '0')}`, value: deflateRawSync(Buffer.alloc(1_000_000)) }
+  ]
   network.ordered = { ...network.ordered!, rows: async () => ({ rows }) as never }
   await assert.rejects(network.gateway('a').feed.read(0, 5), { code: 'ERR_BUFFER_TOO_LARGE' })
 })
@@ -145,7 +169,9 @@ test('seeding time and completions count once for a user and torrent', async (t)
   assert.deepEqual(await counted(), [0, 1])
   await after(100, { id: 'second', event: 'started' })
   network.now += 100_000
-  await atOnce(network, [a, b], (gateway, at) => report(gateway, 0, { seed: true, channel: `${at}` }))
+  await atOnce(network, [a, b], (gateway, at) =>
+    report(gateway, 0, { seed: true, channel: `${at}` })
+  )
   await after(100, { id: 'second', event: 'stopped' })
   await after(100, { event: 'stopped' })
   assert.deepEqual(await counted(), [400, 1])

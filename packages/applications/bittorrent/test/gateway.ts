@@ -18,9 +18,13 @@ export async function gatewayAt(node: HalleyNode, options: BittorrentOptions = {
   const [dht, udp] = [await rawClient(gateway.mainline[0]!), new UdpClient(tracker)]
   const ways = [
     wayOf('dht', async (info_hash, port, seed) => {
-      const { token, values = [] } = (await dht.ask('get_peers', { info_hash, noseed: Number(seed) })).r
+      const { token, values = [] } = (
+        await dht.ask('get_peers', { info_hash, noseed: Number(seed) })
+      ).r
       if (port > 0)
-        assert.ifError((await dht.ask('announce_peer', { info_hash, port, token, seed: Number(seed) })).e)
+        assert.ifError(
+          (await dht.ask('announce_peer', { info_hash, port, token, seed: Number(seed) })).e
+        )
       return Buffer.concat(values)
     }),
     wayOf('udp', async (hash, port, seed) => {
@@ -33,7 +37,9 @@ export async function gatewayAt(node: HalleyNode, options: BittorrentOptions = {
     }),
     wayOf('http', async (hash, port, seed) => {
       const { answer } = await httpGet(tracker, announcePath(hash, port, `&left=${Number(!seed)}`))
-      return (answer.get('peers') as Buffer | undefined) ?? assert.fail(textOf(answer, 'failure reason'))
+      return (
+        (answer.get('peers') as Buffer | undefined) ?? assert.fail(textOf(answer, 'failure reason'))
+      )
     })
   ] as const
   const close = async () => {
@@ -55,7 +61,10 @@ export async function gatewayAt(node: HalleyNode, options: BittorrentOptions = {
   }
 }
 
-function wayOf(name: string, request: (hash: Buffer, port: number, seed: boolean) => Promise<Buffer>) {
+function wayOf(
+  name: string,
+  request: (hash: Buffer, port: number, seed: boolean) => Promise<Buffer>
+) {
   const announce = async (hash: Buffer, port: number, seed = false) => {
     const peers = await request(hash, port, seed)
     return Array.from({ length: peers.length / 6 }, (_, at) => peers.readUInt16BE(6 * at + 4))

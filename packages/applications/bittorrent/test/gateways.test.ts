@@ -11,7 +11,8 @@ import { rawClient } from './mainline/clients.ts'
 import { announcePath, browser, httpGet, percent, textOf, UdpClient } from './tracker/client.ts'
 
 const hashOf = (byte: number) => Buffer.alloc(20, byte)
-const portsOf = (values: readonly Buffer[] = []) => values.map((value) => value.readUInt16BE(4)).sort()
+const portsOf = (values: readonly Buffer[] = []) =>
+  values.map((value) => value.readUInt16BE(4)).sort()
 const offer = (name: string) => ({ offer_id: name, offer: { type: 'offer', sdp: `v=0 ${name} é` } })
 
 const start = (node: HalleyNode) =>
@@ -45,7 +46,8 @@ test('gateways', async (t) => {
   }
   const dht = await rawClient(there.mainline[0]!)
   t.after(() => dht.close())
-  const found = async (hash: Buffer) => portsOf((await dht.ask('get_peers', { info_hash: hash })).r.values)
+  const found = async (hash: Buffer) =>
+    portsOf((await dht.ask('get_peers', { info_hash: hash })).r.values)
   const announceToDht = async (hash: Buffer, port: number) => {
     const { token } = (await dht.ask('get_peers', { info_hash: hash })).r
     return dht.ask('announce_peer', { info_hash: hash, port, token })
@@ -66,61 +68,83 @@ test('gateways', async (t) => {
     assert.deepEqual(await found(hash), [7002])
   })
 
-  await t.test('offers and answers reach browsers at the other gateway, and at the same one', async (t) => {
-    const hash = hashOf(0xe9)
-    const [a, b, c] = [
-      await browser(t, here.tracker!, hash, 'ÿ'),
-      await browser(t, `${there.tracker}/announce`, hash, 'b'),
-      await browser(t, there.tracker!, hash, 'c')
-    ]
-    const info_hash = hash.toString('latin1')
-    assert.deepEqual(await a.ask({ left: 0, offers: [offer('lost')] }), {
-      action: 'announce',
-      info_hash,
-      interval: 120,
-      complete: 1,
-      incomplete: 0
-    })
-    await b.ask({ left: null })
-    assert.equal((await c.ask({ left: 5, offers: ['one', 'two', 'three'].map(offer) })).incomplete, 2)
-    for (const [peer, name] of [
-      [a, 'one'],
-      [b, 'two']
-    ] as const) {
-      assert.deepEqual(await peer.next(), { action: 'announce', info_hash, peer_id: c.id, ...offer(name) })
-      const answer = { offer_id: name, answer: { type: 'answer', sdp: name } }
-      peer.send({ to_peer_id: c.id, ...answer })
-      assert.deepEqual(await c.next(), { action: 'announce', info_hash, peer_id: peer.id, ...answer })
+  await t.test(
+    'offers and answers reach browsers at the other gateway, and at the same one',
+    async (t) => {
+      const hash = hashOf(0xe9)
+      const [a, b, c] = [
+        await browser(t, here.tracker!, hash, 'ÿ'),
+        await browser(t, `${there.tracker}/announce`, hash, 'b'),
+        await browser(t, there.tracker!, hash, 'c')
+      ]
+      const info_hash = hash.toString('latin1')
+      assert.deepEqual(await a.ask({ left: 0, offers: [offer('lost')] }), {
+        action: 'announce',
+        info_hash,
+        interval: 120,
+        complete: 1,
+        incomplete: 0
+      })
+      await b.ask({ left: null })
+      assert.equal(
+        (await c.ask({ left: 5, offers: ['one', 'two', 'three'].map(offer) })).incomplete,
+        2
+      )
+      for (const [peer, name] of [
+        [a, 'one'],
+        [b, 'two']
+      ] as const) {
+        assert.deepEqual(await peer.next(), {
+          action: 'announce',
+          info_hash,
+          peer_id: c.id,
+          ...offer(name)
+        })
+        const answer = { offer_id: name, answer: { type: 'answer', sdp: name } }
+        peer.send({ to_peer_id: c.id, ...answer })
+        assert.deepEqual(await c.next(), {
+          action: 'announce',
+          info_hash,
+          peer_id: peer.id,
+          ...answer
+        })
+      }
+      assert.deepEqual(
+        (await announce(here, hash, 0)).get('peers'),
+        Buffer.alloc(0),
+        'browsers have no address to offer'
+      )
+      assert.equal(
+        (await c.ask({ peer_id: b.id, event: 'stopped' })).incomplete,
+        2,
+        'nobody stops another peer'
+      )
+      for (const { id } of [a, b])
+        assert.match(
+          String((await c.ask({ peer_id: id }))['failure reason']),
+          /in use/,
+          'nor takes its place'
+        )
+      // The seed loses its network, and comes back at the other gateway.
+      a.socket.pause()
+      const moved = await browser(t, there.tracker!, hash, 'ÿ')
+      await assertSkipsPongs(moved.socket)
+      assert.equal((await moved.ask({ left: 0 })).complete, 1)
+      b.socket.terminate()
+      await until(
+        () => here.metrics.find(({ name }) => name.endsWith('sockets'))?.read() === 0,
+        'the socket to close'
+      )
+      await here.admin.overview()
+      const scraped = async () =>
+        JSON.stringify((await c.ask({ action: 'scrape', info_hash: [info_hash] })).files)
+      const expected = JSON.stringify({
+        [info_hash]: { complete: 1, incomplete: 1, downloaded: 0 }
+      })
+      await until(async () => (await scraped()) === expected, 'the leecher to leave')
+      assert.deepEqual([a.unread, b.unread, moved.unread], [[], [], []])
     }
-    assert.deepEqual(
-      (await announce(here, hash, 0)).get('peers'),
-      Buffer.alloc(0),
-      'browsers have no address to offer'
-    )
-    assert.equal(
-      (await c.ask({ peer_id: b.id, event: 'stopped' })).incomplete,
-      2,
-      'nobody stops another peer'
-    )
-    for (const { id } of [a, b])
-      assert.match(String((await c.ask({ peer_id: id }))['failure reason']), /in use/, 'nor takes its place')
-    // The seed loses its network, and comes back at the other gateway.
-    a.socket.pause()
-    const moved = await browser(t, there.tracker!, hash, 'ÿ')
-    await assertSkipsPongs(moved.socket)
-    assert.equal((await moved.ask({ left: 0 })).complete, 1)
-    b.socket.terminate()
-    await until(
-      () => here.metrics.find(({ name }) => name.endsWith('sockets'))?.read() === 0,
-      'the socket to close'
-    )
-    await here.admin.overview()
-    const scraped = async () =>
-      JSON.stringify((await c.ask({ action: 'scrape', info_hash: [info_hash] })).files)
-    const expected = JSON.stringify({ [info_hash]: { complete: 1, incomplete: 1, downloaded: 0 } })
-    await until(async () => (await scraped()) === expected, 'the leecher to leave')
-    assert.deepEqual([a.unread, b.unread, moved.unread], [[], [], []])
-  })
+  )
 
   await t.test(
     'a browser’s invalid messages are refused, and a flood of them ends its connection',
@@ -146,7 +170,10 @@ test('gateways', async (t) => {
       }
       const flooder = await browser(t, here.tracker!, hashOf(3), 'b')
       for (let count = 0; count < 6_000; count++) flooder.socket.send('')
-      await until(() => flooder.socket.readyState === flooder.socket.CLOSED, 'the flood to be cut off')
+      await until(
+        () => flooder.socket.readyState === flooder.socket.CLOSED,
+        'the flood to be cut off'
+      )
       client.socket.send('x'.repeat(300_000))
       assert.equal((await once(client.socket, 'close'))[0], 1009)
     }
@@ -174,13 +201,20 @@ test('gateways', async (t) => {
       [[], '203,unregistered torrent']
     )
     await there.admin.changeList('deny', { remove: hash.toString('hex') })
-    assert.equal((await announce(there, hash, 7003)).get('incomplete'), 1, 'the old peers do not return')
+    assert.equal(
+      (await announce(there, hash, 7003)).get('incomplete'),
+      1,
+      'the old peers do not return'
+    )
     await until(async () => (await found(hash)).length === 0, 'the cache of the DHT to follow')
   })
 
   await t.test('an allow list, the interval and the full scrape apply everywhere', async () => {
     const [one, two] = [hashOf(0xfe), hashOf(6)]
-    await assert.rejects(here.admin.replaceList('allow', `${one.toString('hex')}\r\nnonsense`), /line 2/)
+    await assert.rejects(
+      here.admin.replaceList('allow', `${one.toString('hex')}\r\nnonsense`),
+      /line 2/
+    )
     assert.deepEqual(
       await here.admin.replaceList(
         'allow',
@@ -206,7 +240,9 @@ test('gateways', async (t) => {
       ]
     )
     await until(async () => (await here.admin.overview()).swarms === 2, 'the other swarms to end')
-    const gauges = here.metrics.filter(({ name }) => name.includes('network')).map(({ read }) => read())
+    const gauges = here.metrics
+      .filter(({ name }) => name.includes('network'))
+      .map(({ read }) => read())
     assert.deepEqual(gauges, [2, 1, 2])
     assert.deepEqual((await there.admin.busiest(1)).swarms, [
       { infoHash: two.toString('hex'), seeds: 0, leechers: 2, completed: 0, source: 'tracker' }
@@ -214,49 +250,59 @@ test('gateways', async (t) => {
     await configure({ allowedOnly: false })
   })
 
-  await t.test('a private tracker needs a key by every protocol, and counts its bytes', async (t) => {
-    const hash = hashOf(7)
-    await configure({ private: true })
-    await using udp = new UdpClient(there.tracker!)
-    const id = await udp.connect()
-    assert.equal(String((await udp.ask(id, 2, hash)).rest), 'passkey is missing')
-    assert.equal(reasonOf(await announce(there, hash, 7001)), 'passkey is missing')
-    assert.equal(reasonOf(await announce(there, hash, 7001, '', '/guess')), 'passkey is unknown')
-    for (const path of ['/scrape', `/scrape?info_hash=${percent(hash)}`])
-      assert.equal(reasonOf((await httpGet(there.tracker!, path)).answer), 'passkey is missing')
-    assert.equal(
-      (await (await browser(t, there.tracker!, hash, 'a')).ask())['failure reason'],
-      'passkey is missing'
-    )
-    const { key } = await here.admin.addKey({ ttl: '1h' })
-    await announce(here, hash, 7001, '&uploaded=0&downloaded=0&event=started', `/${key}`)
-    assert.equal(reasonOf(await announce(here, hash, 7001, '&uploaded=100&downloaded=7', `/${key}`)), false)
-    await until(
-      async () => !reasonOf(await announce(there, hash, 7001, `&uploaded=150&downloaded=7&passkey=${key}`)),
-      'the key to arrive'
-    )
-    await announce(there, hash, 7001, '&uploaded=18446744073709551615&downloaded=-5', `/${key}`)
-    for (const uploaded of [0, 2 ** 33])
-      assert.equal((await udp.announce(id, hash, 7002, { uploaded, url: `/${key}/announce` })).action, 1)
-    assert.equal((await udp.ask(id, 2, hash)).action, 2, 'a scrape by UDP has no key of its own')
-    const page = await browser(t, `${here.tracker}/${key}`, hash, 'b')
-    for (const uploaded of [0, 1_000]) await page.ask({ uploaded })
-    await there.admin.revokeKey(key)
-    assert.equal(String((await udp.ask(id, 2, hash)).rest), 'passkey is revoked')
-    await until(
-      async () => reasonOf(await announce(here, hash, 0, '', `/${key}`)) === 'passkey is revoked',
-      'the revocation'
-    )
-    assert.deepEqual((await here.admin.listKeys({ limit: 5 })).keys, [
-      { key, state: 'revoked', uploaded: 2 ** 33 + 1_150, downloaded: 7 }
-    ])
-    const { entries } = await here.admin.readFeed({ limit: 100 })
-    assert.equal(
-      entries.reduce((sum, { uploaded }) => sum + uploaded, 0),
-      2 ** 33 + 1_150
-    )
-    await configure({ private: false })
-  })
+  await t.test(
+    'a private tracker needs a key by every protocol, and counts its bytes',
+    async (t) => {
+      const hash = hashOf(7)
+      await configure({ private: true })
+      await using udp = new UdpClient(there.tracker!)
+      const id = await udp.connect()
+      assert.equal(String((await udp.ask(id, 2, hash)).rest), 'passkey is missing')
+      assert.equal(reasonOf(await announce(there, hash, 7001)), 'passkey is missing')
+      assert.equal(reasonOf(await announce(there, hash, 7001, '', '/guess')), 'passkey is unknown')
+      for (const path of ['/scrape', `/scrape?info_hash=${percent(hash)}`])
+        assert.equal(reasonOf((await httpGet(there.tracker!, path)).answer), 'passkey is missing')
+      assert.equal(
+        (await (await browser(t, there.tracker!, hash, 'a')).ask())['failure reason'],
+        'passkey is missing'
+      )
+      const { key } = await here.admin.addKey({ ttl: '1h' })
+      await announce(here, hash, 7001, '&uploaded=0&downloaded=0&event=started', `/${key}`)
+      assert.equal(
+        reasonOf(await announce(here, hash, 7001, '&uploaded=100&downloaded=7', `/${key}`)),
+        false
+      )
+      await until(
+        async () =>
+          !reasonOf(await announce(there, hash, 7001, `&uploaded=150&downloaded=7&passkey=${key}`)),
+        'the key to arrive'
+      )
+      await announce(there, hash, 7001, '&uploaded=18446744073709551615&downloaded=-5', `/${key}`)
+      for (const uploaded of [0, 2 ** 33])
+        assert.equal(
+          (await udp.announce(id, hash, 7002, { uploaded, url: `/${key}/announce` })).action,
+          1
+        )
+      assert.equal((await udp.ask(id, 2, hash)).action, 2, 'a scrape by UDP has no key of its own')
+      const page = await browser(t, `${here.tracker}/${key}`, hash, 'b')
+      for (const uploaded of [0, 1_000]) await page.ask({ uploaded })
+      await there.admin.revokeKey(key)
+      assert.equal(String((await udp.ask(id, 2, hash)).rest), 'passkey is revoked')
+      await until(
+        async () => reasonOf(await announce(here, hash, 0, '', `/${key}`)) === 'passkey is revoked',
+        'the revocation'
+      )
+      assert.deepEqual((await here.admin.listKeys({ limit: 5 })).keys, [
+        { key, state: 'revoked', uploaded: 2 ** 33 + 1_150, downloaded: 7 }
+      ])
+      const { entries } = await here.admin.readFeed({ limit: 100 })
+      assert.equal(
+        entries.reduce((sum, { uploaded }) => sum + uploaded, 0),
+        2 ** 33 + 1_150
+      )
+      await configure({ private: false })
+    }
+  )
 
   await t.test(
     'a hybrid torrent of libtorrent counts once, even if its info-hashes never report together',
@@ -372,7 +418,10 @@ test('a gateway that cannot publish to the feed says why, and loses no entry', a
   } finally {
     await first.stop()
   }
-  assert.match(notices[0] as string, /wait to be added to the trackers’ feed: the group has no leader$/)
+  assert.match(
+    notices[0] as string,
+    /wait to be added to the trackers’ feed: the group has no leader$/
+  )
   const second = await start(node)
   const { entries } = await second.admin.readFeed({ limit: 10 }).finally(second.stop)
   assert.equal(

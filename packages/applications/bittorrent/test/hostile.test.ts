@@ -62,8 +62,11 @@ test('one address cannot take all connections of the HTTP tracker', manyAddresse
 test('one address cannot take all requests in flight of the trackers', async () => {
   const { swarms } = recorded()
   const core = coreOver({ ...swarms, scrape: never })
-  for (let count = 0; count < MAX_IN_FLIGHT; count++) core.scrape('10.0.0.1', [HASH]).catch(() => {})
-  await assert.rejects(core.announce({ ip: '10.0.0.1', port: 1 }, { infoHash: HASH }), { code: 'SWARM_BUSY' })
+  for (let count = 0; count < MAX_IN_FLIGHT; count++)
+    core.scrape('10.0.0.1', [HASH]).catch(() => {})
+  await assert.rejects(core.announce({ ip: '10.0.0.1', port: 1 }, { infoHash: HASH }), {
+    code: 'SWARM_BUSY'
+  })
   assert.deepEqual(
     (await core.announce({ ip: '10.0.0.2', port: 1 }, { infoHash: HASH })).peers,
     Buffer.alloc(0)
@@ -71,9 +74,11 @@ test('one address cannot take all requests in flight of the trackers', async () 
 })
 
 test('one address cannot take all reads of swarms by asking for unknown ones', async () => {
-  const get = async (key: string) => (key.includes(HASH.toString('hex')) ? { found: false } : never())
+  const get = async (key: string) =>
+    key.includes(HASH.toString('hex')) ? { found: false } : never()
   const keeper = new SwarmKeeper({ get } as unknown as HalleyNode, { code: '' })
-  const ask = async (ip: string, hash: Buffer) => keeper.peers(hash, { ip, port: 1 }, { max: 1, family: 4 })
+  const ask = async (ip: string, hash: Buffer) =>
+    keeper.peers(hash, { ip, port: 1 }, { max: 1, family: 4 })
   for (let count = 0; count < MAX_READS; count++) ask('8.8.8.8', hashOf(count)).catch(() => {})
   await assert.rejects(ask('8.8.8.8', hashOf(-1)), { code: 'SWARM_BUSY' })
   await assert.rejects(keeper.scrape(hashOf(-2), '8.8.8.8'), { code: 'SWARM_BUSY' })
@@ -83,7 +88,8 @@ test('one address cannot take all reads of swarms by asking for unknown ones', a
 test('one address cannot take all gets of items in flight', async (t) => {
   const wired = new Wired()
   const get = t.mock.method(wired.items, 'get', never)
-  for (let count = 0; count < ITEMS_IN_FLIGHT; count++) await wired.ask('get', { target: HASH }, '10.0.0.1')
+  for (let count = 0; count < ITEMS_IN_FLIGHT; count++)
+    await wired.ask('get', { target: HASH }, '10.0.0.1')
   const before = get.mock.callCount()
   await wired.ask('get', { target: HASH }, '10.0.0.2')
   assert.equal(get.mock.callCount(), before + 1)
@@ -91,7 +97,8 @@ test('one address cannot take all gets of items in flight', async (t) => {
 
 test('one address with many ports cannot take all pings by which addresses are proven', async () => {
   const wired = new Wired()
-  for (let port = 1; port <= CHALLENGES.all; port++) await wired.receive(query('ping'), '10.0.0.1', port)
+  for (let port = 1; port <= CHALLENGES.all; port++)
+    await wired.receive(query('ping'), '10.0.0.1', port)
   await wired.prove('10.0.0.2')
 })
 
@@ -156,12 +163,19 @@ test('errors in the trackers are all counted, and one of them is reported', asyn
     () => 0
   )
   const swarms = { ...recorded().swarms, peers: () => assert.fail('planted') }
-  const tracker = await startTracker({ swarms: new ObjectSwarms(swarms), listen: '127.0.0.1:0', counts })
+  const tracker = await startTracker({
+    swarms: new ObjectSwarms(swarms),
+    listen: '127.0.0.1:0',
+    counts
+  })
   t.after(() => tracker.stop())
   const { answer } = await httpGet(tracker.address, announcePath(HASH, 7_001))
   assert.equal(textOf(answer, 'failure reason'), 'internal error')
   await using client = new UdpClient(tracker.address)
-  assert.equal(String((await client.announce(await client.connect(), HASH, 7_002)).rest), 'internal error')
+  assert.equal(
+    String((await client.announce(await client.connect(), HASH, 7_002)).rest),
+    'internal error'
+  )
   assert.deepEqual([counts.all().faults, reports.length], [2, 1])
 })
 
@@ -175,7 +189,10 @@ test('a connection that cannot be accepted is reported, and the HTTP tracker con
 })
 
 test('the UDP tracker caps counts that do not fit into 32 bits', async (t) => {
-  const swarms = { ...recorded().swarms, counts: () => ({ seeds: 2 ** 40, leechers: 1, completed: 0 }) }
+  const swarms = {
+    ...recorded().swarms,
+    counts: () => ({ seeds: 2 ** 40, leechers: 1, completed: 0 })
+  }
   const tracker = await startTracker({ swarms: new ObjectSwarms(swarms), listen: '127.0.0.1:0' })
   t.after(() => tracker.stop())
   await using client = new UdpClient(tracker.address)

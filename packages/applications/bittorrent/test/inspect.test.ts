@@ -46,7 +46,9 @@ test('announcements: are counted in intervals, for an hour', () => {
 test('listing: a table’s pages have each lasting swarm once, while the counts change', async (t) => {
   const { table } = new MemoryNetwork(t).gateway('a')
   // Half of them begin alike.
-  const hashes = Array.from({ length: 300 }, (_, at) => randomBytes(20).fill(7, 0, at % 2 === 0 ? 0 : 9))
+  const hashes = Array.from({ length: 300 }, (_, at) =>
+    randomBytes(20).fill(7, 0, at % 2 === 0 ? 0 : 9)
+  )
   let port = 0
   const join = (hash: Buffer) => table.announceBehind(hash, { ip: '192.0.2.1', port: ++port }, {})
   hashes.forEach(join)
@@ -77,7 +79,8 @@ test('swarms in objects', async (t) => {
   for (const at of [0, 1, 2]) await keeper.announce(hashes[at]!, four, { seed: true })
   for (const at of [0, 1]) await keeper.announce(hashes[at]!, six, {})
   await keeper.announce(hashes[1]!, four, { event: 'stopped' })
-  for (const at of [2, 3]) for (const peer of [four, six]) table.announceBehind(hashes[at]!, peer, {})
+  for (const at of [2, 3])
+    for (const peer of [four, six]) table.announceBehind(hashes[at]!, peer, {})
   const answer = (key: string, port: number, branches: number) =>
     node.put(`bittorrent/4/${key}`, {
       value: { seeds: Uint8Array.of(192, 0, 2, 1, 0, port), leechers: new Uint8Array(), branches }
@@ -117,23 +120,39 @@ test('swarms in objects', async (t) => {
   await t.test('are said to be partial, and a request ends even if it finds none', async () => {
     for (const doubt of [{ silent: ['a node'] }, { unread: [`bittorrent/6/${hex(hashes[6]!)}`] }]) {
       const endless = async () => ({ objects: [], silent: [], unread: [], next: 'more', ...doubt })
-      const { swarms, next, partial } = await listSwarms({ export: endless }, sources, undefined, 10)
+      const { swarms, next, partial } = await listSwarms(
+        { export: endless },
+        sources,
+        undefined,
+        10
+      )
       assert.deepEqual([swarms, typeof next, partial], [[], 'string', true])
     }
   })
 
-  await t.test('are ranked from the node’s copies, and also from the cache if it has none', async () => {
-    const cold = [{ name: 'dht', table, keeper: new SwarmKeeper(node, { code }) }] as const
-    const { swarms, partial } = await new Inspector(node, OPEN, () => cold).busiest(20)
-    assert.deepEqual([sorted(swarms), swarms.at(-1), partial], [expected, expected[1], undefined])
-    assert.deepEqual(cold[0].keeper.remembered, { swarms: 0, peers: 0 })
-    const oneOfMany = { keys: async () => ({ keys: [] }), status: () => node.status(), peers: () => [{}] }
-    const ranked = await new Inspector(oneOfMany as never, OPEN, () => sources).busiest(20)
-    assert.deepEqual([sorted(ranked.swarms), ranked.partial], [expected.slice(0, 4), true])
-  })
+  await t.test(
+    'are ranked from the node’s copies, and also from the cache if it has none',
+    async () => {
+      const cold = [{ name: 'dht', table, keeper: new SwarmKeeper(node, { code }) }] as const
+      const { swarms, partial } = await new Inspector(node, OPEN, () => cold).busiest(20)
+      assert.deepEqual([sorted(swarms), swarms.at(-1), partial], [expected, expected[1], undefined])
+      assert.deepEqual(cold[0].keeper.remembered, { swarms: 0, peers: 0 })
+      const oneOfMany = {
+        keys: async () => ({ keys: [] }),
+        status: () => node.status(),
+        peers: () => [{}]
+      }
+      const ranked = await new Inspector(oneOfMany as never, OPEN, () => sources).busiest(20)
+      assert.deepEqual([sorted(ranked.swarms), ranked.partial], [expected.slice(0, 4), true])
+    }
+  )
 
   await t.test('are hidden if the policy refuses them', async () => {
-    const inspector = new Inspector(node, { ...OPEN, admits: (hash) => hash[0] !== 0 }, () => sources)
+    const inspector = new Inspector(
+      node,
+      { ...OPEN, admits: (hash) => hash[0] !== 0 },
+      () => sources
+    )
     for (const { swarms } of [await inspector.busiest(20), await inspector.all(undefined, 20)])
       assert.deepEqual(sorted(swarms), expected.slice(1))
     assert.deepEqual(await inspector.peers(hashes[0]!, undefined, 20), { peers: [] })
@@ -145,10 +164,24 @@ test('announcements: a DHT client has the name that its peer id would give', asy
   await using gateway = await gatewayAt(await loneNode(t))
   const info_hash = randomBytes(20)
   const { token } = (await gateway.dht.ask('get_peers', { info_hash })).r
-  for (const v of ['LT\x02\x00', 'LT\x01\x02', 'lt\x0d', 'UT', 'A2\x00\x03', 'ZZ01', 'L', '', 7, undefined])
+  for (const v of [
+    'LT\x02\x00',
+    'LT\x01\x02',
+    'lt\x0d',
+    'UT',
+    'A2\x00\x03',
+    'ZZ01',
+    'L',
+    '',
+    7,
+    undefined
+  ])
     assert.ok((await gateway.dht.ask('announce_peer', { info_hash, port: 1, token }, { v })).r)
   const { clients } = gateway.admin.announcements()
-  const totals = Object.entries(clients).map(([name, counts]) => [name, counts.reduce((a, b) => a + b)])
+  const totals = Object.entries(clients).map(([name, counts]) => [
+    name,
+    counts.reduce((a, b) => a + b)
+  ])
   const expected = { libtorrent: 2, rtorrent: 1, µTorrent: 1, aria2: 1, other: 3, unknown: 2 }
   assert.deepEqual(Object.fromEntries(totals), expected)
 })
@@ -162,16 +195,23 @@ test('a gateway shows the peers and announcements of all protocols', async (t) =
   assert.equal(metrics.find(({ name }) => name === 'bittorrent_peers')!.read(), 6)
   await udp.announce(hash, 8, true)
   await http.announce(hash, 7)
-  await (await browser(t, gateway.tracker, hash, 'a')).ask({ left: 0, peer_id: '-WW0300-123456789012' })
+  await (await browser(t, gateway.tracker, hash, 'a')).ask({
+    left: 0,
+    peer_id: '-WW0300-123456789012'
+  })
   const shown = async () => {
-    const pages = await pagesOf((after) => admin.listPeers(hex(hash).toUpperCase(), { after, limit: 2 }))
+    const pages = await pagesOf((after) =>
+      admin.listPeers(hex(hash).toUpperCase(), { after, limit: 2 })
+    )
     return pages
       .flatMap(({ peers }) => peers.map((peer) => `${peer.source} ${peer.port ?? peer.client}`))
       .join()
   }
   const ofTrackers = 'tracker 7,tracker 8,tracker WebTorrent'
   assert.equal(await shown(), `${ofTrackers},dht 1,dht 2,dht 3,dht 4,dht 5,dht 6`)
-  await assert.rejects(admin.listPeers(hex(hash), { after: '2-', limit: 1 }), { code: 'REQUEST_INVALID' })
+  await assert.rejects(admin.listPeers(hex(hash), { after: '2-', limit: 1 }), {
+    code: 'REQUEST_INVALID'
+  })
   const counted = async () =>
     (await admin.countSwarms([hex(hash), hex(hash) + '0'.repeat(24)])).swarms.map(
       ({ source, seeds, leechers }) => `${source} ${seeds} ${leechers}`

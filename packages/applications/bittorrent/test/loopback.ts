@@ -9,4 +9,6 @@ const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
 export const six = hasIpv6 ? {} : { skip: 'this machine has no ::1' }
 
 /** For tests that send from 127.0.0.2 and the like: macOS has 127.0.0.1 alone. */
-export const manyAddresses = { skip: process.platform === 'darwin' && 'this machine has only 127.0.0.1' }
+export const manyAddresses = {
+  skip: process.platform === 'darwin' && 'this machine has only 127.0.0.1'
+}

@@ -9,7 +9,12 @@ import { keyBytes } from '../src/policy/keys.ts'
 import { Policy } from '../src/policy/policy.ts'
 
 function policyAt(t: TestContext, network: TestNetwork, at: number, folder?: string): Policy {
-  const options = { now: () => network.time, counts: new BittorrentCounts(), folder, onChange: () => {} }
+  const options = {
+    now: () => network.time,
+    counts: new BittorrentCounts(),
+    folder,
+    onChange: () => {}
+  }
   const policy = new Policy(network.nodes[at]!, options)
   t.after(() => policy.stop())
   return policy

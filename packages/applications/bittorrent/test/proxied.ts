@@ -17,10 +17,15 @@ export async function loneNode(t: TestContext) {
   return node
 }
 
-export async function proxiedGateway(node: Parameters<typeof gatewayAt>[0], options: BittorrentOptions = {}) {
+export async function proxiedGateway(
+  node: Parameters<typeof gatewayAt>[0],
+  options: BittorrentOptions = {}
+) {
   const gateway = await gatewayAt(node, { trackerProxies: ['127.0.0.1'], ...options })
   const ask = async (path: string, ip: string) => {
-    const response = await fetch(`http://${gateway.tracker}${path}`, { headers: { 'x-forwarded-for': ip } })
+    const response = await fetch(`http://${gateway.tracker}${path}`, {
+      headers: { 'x-forwarded-for': ip }
+    })
     // biome-ignore lint/suspicious/noExplicitAny: what a test expects to find there
     return plain(decode(Buffer.from(await response.arrayBuffer()))) as any
   }

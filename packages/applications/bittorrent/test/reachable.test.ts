@@ -15,7 +15,8 @@ test('scopes: a swarm in objects offers no stored or recent peer that is out of 
   const counts = { seeds: 0, leechers: 3, completed: 0 }
   swarm.update(swarm.root, { seeds: [], leechers: peersAt(1), counts, branches: 0 }, 0)
   for (const peer of peersAt(2)) swarm.announced(peer, false, 1)
-  const offered = (ip: string) => swarm.pick({ ip, port: 3 }, { max: 50, family: 4 }).map((peer) => peer.ip)
+  const offered = (ip: string) =>
+    swarm.pick({ ip, port: 3 }, { max: 50, family: 4 }).map((peer) => peer.ip)
   assert.deepEqual(offered('192.0.2.9'), ['192.0.2.1', '192.0.2.1'])
   assert.deepEqual([offered('10.0.0.9').length, offered('127.0.0.1').length], [4, 6])
 })
@@ -29,14 +30,18 @@ test('a gateway offers only peers within reach', async (t) => {
     const peers = ['127.0.0.1', '192.168.1.5', '192.0.2.1', '::1', 'fd00::1', '2001:db8::1']
     for (const [at, ip] of peers.entries()) await gateway.announce(hash, ip, at + 1)
     const portsFor = async (ip: string) =>
-      (await gateway.announce(hash, ip, 0)).offered.map((peer: string) => Number(peer.at(-1))).sort()
+      (await gateway.announce(hash, ip, 0)).offered
+        .map((peer: string) => Number(peer.at(-1)))
+        .sort()
     const check = async () => {
       for (const ip of ['192.0.2.9', '2001:db8:9::9']) assert.deepEqual(await portsFor(ip), [3, 6])
       assert.deepEqual(await portsFor('192.168.1.9'), [2, 3, 5, 6])
       assert.deepEqual(await portsFor('127.0.0.9'), [1, 2, 3, 4, 5, 6])
     }
     await check()
-    await gateway.admin.deploy('export default { perClient: true, onGet: ({ payload }) => payload.peers }')
+    await gateway.admin.deploy(
+      'export default { perClient: true, onGet: ({ payload }) => payload.peers }'
+    )
     await check()
     await gateway.admin.removeObject()
   })
@@ -62,7 +67,8 @@ test('a gateway offers only peers within reach', async (t) => {
   await t.test('behind a proxy that sets no header', async () => {
     await using gateway = await gatewayAt(node)
     const hash = randomBytes(20)
-    const announce = async (port: number) => (await httpGet(gateway.tracker, announcePath(hash, port))).answer
+    const announce = async (port: number) =>
+      (await httpGet(gateway.tracker, announcePath(hash, port))).answer
     for (let port = 1; port <= 5; port++) assert.ok(!(await announce(port)).has('warning message'))
     assert.match(textOf(await announce(6), 'warning message'), /127\.0\.0\.1.*--tracker-proxy/)
     assert.match(gateway.notices.join(), /many peers at 127\.0\.0\.1/)

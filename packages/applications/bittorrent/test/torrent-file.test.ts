@@ -8,7 +8,8 @@ const PIECES = `6:pieces20:${'\xfe'.repeat(20)}`
 const V2 = `9:file treed1:ad0:d6:lengthi1eeee12:meta versioni2e`
 
 const hashesOf = (text: string) => infoHashesOf(Buffer.from(text, 'latin1'))
-const digest = (algorithm: string, text: string) => hash(algorithm, Buffer.from(text, 'latin1')).slice(0, 40)
+const digest = (algorithm: string, text: string) =>
+  hash(algorithm, Buffer.from(text, 'latin1')).slice(0, 40)
 
 test('torrent files: version 1 has a SHA-1, version 2 a truncated SHA-256, and a hybrid both', () => {
   for (const [info, ...algorithms] of [

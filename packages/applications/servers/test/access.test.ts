@@ -143,7 +143,9 @@ test('only a writer takes a name of the rendezvous, and only a reader sends to i
   }).listen(0, '127.0.0.1')
   await once(server, 'listening')
   t.after(() => server.close().closeAllConnections())
-  await check(url, [['ann:one', 'PUT', `/open?to=http:${(server.address() as AddressInfo).port}`, 200]])
+  await check(url, [
+    ['ann:one', 'PUT', `/open?to=http:${(server.address() as AddressInfo).port}`, 200]
+  ])
   for (const authorization of [basic('bob:two'), 'Bearer theirs'])
     await fetch(`${url}/open/sub`, {
       method: 'POST',
@@ -168,7 +170,10 @@ test('only a writer takes a name of the rendezvous, and only a reader sends to i
   await until(async () => (await statusOf(url, ['ann:one', 'GET', '/ann/builds', 200])) === 200)
 
   // The streams, listeners and ports of a removed user end.
-  const asAnn = { headers: { authorization: basic('ann:one') }, signal: AbortSignal.timeout(60_000) }
+  const asAnn = {
+    headers: { authorization: basic('ann:one') },
+    signal: AbortSignal.timeout(60_000)
+  }
   const port = Number(await (await fetch(`${url}/game`, { method: 'PUT', ...asAnn })).text())
   const stream = await fetch(`${url}/stream`, asAnn)
   writeFileSync(users, 'read bob:two')

@@ -17,7 +17,13 @@ import { certify, NO_OPENSSL } from '../../../../test/support/certificate.ts'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { LAUNCHER, Programs } from '../../../../test/support/program.ts'
 import { serveAlone } from '../../../../test/support/served.ts'
-import { clientOf, forwardedFor, originOf, type Proxied, proxiesOf } from '../src/common/forwarded.ts'
+import {
+  clientOf,
+  forwardedFor,
+  originOf,
+  type Proxied,
+  proxiesOf
+} from '../src/common/forwarded.ts'
 
 const LISTED = ['--http-proxy', '127.0.0.1']
 const PROXIED = {
@@ -46,7 +52,9 @@ async function redirecting(t: TestContext): Promise<string[]> {
   const port = await listening(t, ({ url, headers }, response) => {
     const status = headers['x-forwarded-proto'] === 'https' ? 200 : 301
     if (url !== '/silent')
-      response.writeHead(status, { location: 'https://www.example/', 'cache-control': 'max-age=600' }).end()
+      response
+        .writeHead(status, { location: 'https://www.example/', 'cache-control': 'max-age=600' })
+        .end()
   })
   return ['--site', `www.example=http://127.0.0.1:${port}`]
 }
@@ -68,7 +76,12 @@ test('only listed proxies are believed about the client, and strangers about the
       { 'x-real-ip': '192.0.2.7:80', 'x-forwarded-proto': 'HTTPS, http' },
       '192.0.2.7 https://inner'
     ],
-    [['10.0.0.1'], {}, { 'x-forwarded-for': 'unknown', 'x-forwarded-host': 'a/b' }, 'undefined http://inner'],
+    [
+      ['10.0.0.1'],
+      {},
+      { 'x-forwarded-for': 'unknown', 'x-forwarded-host': 'a/b' },
+      'undefined http://inner'
+    ],
     [['10.0.0.2'], {}, PROXIED, '10.0.0.1 http://inner'],
     [[], {}, PROXIED, '10.0.0.1 https://www.example'],
     [[], { encrypted: true }, { 'x-forwarded-proto': 'http' }, '10.0.0.1 https://inner']
@@ -85,7 +98,12 @@ test('only listed proxies are believed about the client, and strangers about the
 
 test('archive and topics link to the URL that the client has used', async (t) => {
   const archive = await serveAlone(t, 'archive', ...LISTED)
-  const stored = await ask(`${archive}/file`, 'PUT', { ...PROXIED, origin: 'https://www.example' }, 'x')
+  const stored = await ask(
+    `${archive}/file`,
+    'PUT',
+    { ...PROXIED, origin: 'https://www.example' },
+    'x'
+  )
   assert.match(stored.text, /^https:\/\/www.example\/\w{64}\n$/)
   const topics = await serveAlone(t, 'topics', ...LISTED)
   const published = await ask(`${topics}/news`, 'PUT', { ...PROXIED, filename: 'a.txt' }, 'x')
@@ -119,14 +137,25 @@ test('rendezvous tells a listener who has sent a webhook, and never leads a name
 })
 
 test('web-cache tells the site the client, in whichever header a listed proxy names it', async (t) => {
-  const port = await listening(t, ({ headers }, response) => response.end(headers['x-forwarded-for']))
-  const url = await serveAlone(t, 'web-cache', '--site', `www.example=http://127.0.0.1:${port}`, ...LISTED)
+  const port = await listening(t, ({ headers }, response) =>
+    response.end(headers['x-forwarded-for'])
+  )
+  const url = await serveAlone(
+    t,
+    'web-cache',
+    '--site',
+    `www.example=http://127.0.0.1:${port}`,
+    ...LISTED
+  )
   for (const named of [
     { 'x-forwarded-for': '192.0.2.7' },
     { 'x-real-ip': '192.0.2.7' },
     { forwarded: 'for=192.0.2.7' }
   ])
-    assert.equal((await ask(url, 'POST', { host: 'www.example', ...named })).text, '192.0.2.7, 127.0.0.1')
+    assert.equal(
+      (await ask(url, 'POST', { host: 'www.example', ...named })).text,
+      '192.0.2.7, 127.0.0.1'
+    )
   const stranger = { socket: { remoteAddress: '10.0.0.1' }, headers: { 'x-real-ip': '192.0.2.7' } }
   assert.equal(forwardedFor(stranger as unknown as Proxied), '10.0.0.1')
 })
@@ -148,7 +177,13 @@ test('web-cache keeps the redirect for HTTP apart from the page for HTTPS, and l
 })
 
 test('web-cache gives up on a silent site after its time-out', { timeout: 55_000 }, async (t) => {
-  const url = await serveAlone(t, 'web-cache', ...(await redirecting(t)), '--timeout-seconds', '0.2')
+  const url = await serveAlone(
+    t,
+    'web-cache',
+    ...(await redirecting(t)),
+    '--timeout-seconds',
+    '0.2'
+  )
   assert.equal((await ask(`${url}/silent`, 'POST', { host: 'www.example' })).status, 504)
 })
 
@@ -158,7 +193,17 @@ test('web-cache with its own certificate tells the site that the client uses HTT
   const programs = new Programs()
   t.after(() => programs.stop('SIGTERM'))
   const { cert, key } = certify(t)
-  const node = ['--data', temporaryFolder(t), '--http', '127.0.0.1:0', '--n', '1', '--workers', '1', '--json']
+  const node = [
+    '--data',
+    temporaryFolder(t),
+    '--http',
+    '127.0.0.1:0',
+    '--n',
+    '1',
+    '--workers',
+    '1',
+    '--json'
+  ]
   const words = [
     'serve',
     'web-cache',
@@ -172,5 +217,8 @@ test('web-cache with its own certificate tells the site that the client uses HTT
   ]
   const program = programs.start(process.execPath, [LAUNCHER, ...words, ...(await redirecting(t))])
   const { application } = JSON.parse(await program.says('"started"'))
-  assert.equal((await ask(application, 'GET', { host: 'www.example' }, '', readFileSync(cert))).status, 200)
+  assert.equal(
+    (await ask(application, 'GET', { host: 'www.example' }, '', readFileSync(cert))).status,
+    200
+  )
 })

@@ -10,7 +10,9 @@ import { serveUdp } from '../src/common/udp.ts'
 const skip = process.platform === 'darwin' && 'this machine has only 127.0.0.1'
 
 test('a server with two addresses answers from the one that was asked', { skip }, async (t) => {
-  const { mock } = t.mock.method(os, 'networkInterfaces', () => ({ lo: [{ address: '127.0.0.2' }] }))
+  const { mock } = t.mock.method(os, 'networkInterfaces', () => ({
+    lo: [{ address: '127.0.0.2' }]
+  }))
   syncBuiltinESMExports()
   t.after(() => {
     mock.restore()

@@ -10,7 +10,8 @@ import { until } from '../../../../test/support/wait.ts'
 import { inOrder } from '../src/common/http.ts'
 import { Topics } from '../src/topics/topics.ts'
 
-const get = (path: string, headers = '') => `GET ${path} HTTP/1.1\r\nHost: localhost\r\n${headers}\r\n`
+const get = (path: string, headers = '') =>
+  `GET ${path} HTTP/1.1\r\nHost: localhost\r\n${headers}\r\n`
 
 /** Sends all requests at once, and keeps what comes back. */
 function pipeline(t: TestContext, url: string, requests: string) {
@@ -41,7 +42,11 @@ test('the web cache fetches a pipelined page only when the one before has been s
   const origin = `http://127.0.0.1:${(site.address() as AddressInfo).port}`
   const cache = await serveAlone(t, 'web-cache', '--site', `localhost=${origin}`)
   const paths = ['/a', '/b', '/c']
-  const got = pipeline(t, cache, paths.map((path) => get(path, 'Cache-Control: no-store\r\n')).join(''))
+  const got = pipeline(
+    t,
+    cache,
+    paths.map((path) => get(path, 'Cache-Control: no-store\r\n')).join('')
+  )
   await until(() => got.text.includes('page /c'))
   assert.deepEqual(
     events,
@@ -84,7 +89,10 @@ for (const [kind, request] of [
     )
     await until(() => got.text.match(/done/g)?.length === total)
     // Node.js reads 64 KiB at a time.
-    assert.ok(mostWaiting <= 1_024 + (2 * 65_536) / request.length, `${mostWaiting} requests have waited`)
+    assert.ok(
+      mostWaiting <= 1_024 + (2 * 65_536) / request.length,
+      `${mostWaiting} requests have waited`
+    )
   })
 }
 

@@ -37,8 +37,11 @@ export function activeMs(): number {
 }
 
 /** Wraps a timer's work or a listener, so that its error or rejection is printed, and does not end the program that hosts the node. */
-export function guarded<Args extends unknown[]>(act: (...args: Args) => unknown): (...args: Args) => void {
-  const report = (error: unknown): void => console.error('halley: a timer or listener failed:', error)
+export function guarded<Args extends unknown[]>(
+  act: (...args: Args) => unknown
+): (...args: Args) => void {
+  const report = (error: unknown): void =>
+    console.error('halley: a timer or listener failed:', error)
   return (...args) => {
     try {
       const result = act(...args)

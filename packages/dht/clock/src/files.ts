@@ -33,7 +33,8 @@ export function readWholeSync(path: string, maxBytes = FILE_BYTES): Buffer {
     // A pipe or a device has no size, and a file may grow.
     let bytes = Buffer.alloc(size + 1)
     for (let length = 0; length <= maxBytes;) {
-      if (length === bytes.length) bytes = Buffer.concat([bytes], Math.min(2 * length, maxBytes + 1))
+      if (length === bytes.length)
+        bytes = Buffer.concat([bytes], Math.min(2 * length, maxBytes + 1))
       const read = readSync(file, bytes, length, bytes.length - length, null)
       if (read === 0) return bytes.subarray(0, length)
       length += read
@@ -63,6 +64,7 @@ export async function readForParsing(
 ): Promise<string> {
   const bytes = await readWhole(path, maxBytes)
   const text = bytes.length > CONTENT_HEAP_BYTES ? undefined : String(bytes)
-  if (text === undefined || heapBytesOf(text) > CONTENT_HEAP_BYTES) throw new RangeError(`it ${NEEDS_HEAP}`)
+  if (text === undefined || heapBytesOf(text) > CONTENT_HEAP_BYTES)
+    throw new RangeError(`it ${NEEDS_HEAP}`)
   return text
 }

@@ -29,7 +29,11 @@ export class KernelQueue {
   readonly #runs = new Map<unknown, Run>()
 
   /** @param burst how many entries may have arrived at once */
-  constructor(load: LoadMeter | undefined, of: keyof typeof FULL_ROUND = 'connections', burst = BURST) {
+  constructor(
+    load: LoadMeter | undefined,
+    of: keyof typeof FULL_ROUND = 'connections',
+    burst = BURST
+  ) {
     this.#burst = burst
     this.#load = load
     this.#fullRound = FULL_ROUND[of]
@@ -58,7 +62,11 @@ export class KernelQueue {
   /** Counts a connection or a packet that the kernel has handed over. @param socket the one that has received it, if there are several */
   count(socket?: object): void {
     if (this.#runs.size === 0) setImmediate(this.#endRound)
-    const run = this.#runs.get(socket) ?? { since: undefined, acceptedBefore: this.accepted, inThisRound: 0 }
+    const run = this.#runs.get(socket) ?? {
+      since: undefined,
+      acceptedBefore: this.accepted,
+      inThisRound: 0
+    }
     this.#runs.set(socket, run)
     this.accepted++
     run.inThisRound++

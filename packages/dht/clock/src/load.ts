@@ -106,7 +106,8 @@ export class LoadMeter {
 
   #schedule(): void {
     const now = steadyMs()
-    const delayMs = this.#state === 'working' ? SAMPLE_MS.working : untilNext(SAMPLE_MS.resting, now)
+    const delayMs =
+      this.#state === 'working' ? SAMPLE_MS.working : untilNext(SAMPLE_MS.resting, now)
     this.#dueAt = now + delayMs
     clearTimeout(this.#timer)
     this.#timer = setTimeout(this.#sample, delayMs).unref()

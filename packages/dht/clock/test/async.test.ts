@@ -37,7 +37,9 @@ for (const [onFailure, expected] of [
 test('a signal ends a loop and a wait', async () => {
   const stop = new AbortController()
   const waiting = untilAborted(setImmediate(), stop.signal)
-  const loop = eachOf('ab', { atOnce: 1, signal: stop.signal }, async (item) => stop.abort(new Error(item)))
+  const loop = eachOf('ab', { atOnce: 1, signal: stop.signal }, async (item) =>
+    stop.abort(new Error(item))
+  )
   const late = untilAborted(setImmediate(), stop.signal)
   await Promise.all([waiting, loop, late].map((ended) => assert.rejects(ended, { message: 'a' })))
 })

@@ -4,7 +4,13 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'node:test'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
-import { CONTENT_HEAP_BYTES, FileTooLarge, readForParsing, readWhole, readWholeSync } from '../src/files.ts'
+import {
+  CONTENT_HEAP_BYTES,
+  FileTooLarge,
+  readForParsing,
+  readWhole,
+  readWholeSync
+} from '../src/files.ts'
 
 for (const read of [readWhole, readWholeSync]) {
   test(`${read.name} reads a file up to the limit, and refuses a larger one`, async (t) => {

@@ -7,7 +7,9 @@ export function abortable<T>(
   signal?: AbortSignal
 ): AsyncGenerator<T, void, void> {
   const ended = new AbortController()
-  const items = generate(signal === undefined ? ended.signal : AbortSignal.any([ended.signal, signal]))
+  const items = generate(
+    signal === undefined ? ended.signal : AbortSignal.any([ended.signal, signal])
+  )
   const end = (): Promise<IteratorResult<T, void>> => {
     ended.abort()
     return items.return()

@@ -7,14 +7,22 @@ import type { WatchOptions } from './options.ts'
 import { verifiedId } from './users.ts'
 
 /** The caller, without the user of a JWT, which is verified asynchronously. A request that leaves this node also needs the proof of its `user`. */
-export function callerOf(id: string, { address, user, proof, jwt, actAs }: WatchOptions): Mutable<Caller> {
+export function callerOf(
+  id: string,
+  { address, user, proof, jwt, actAs }: WatchOptions
+): Mutable<Caller> {
   // An untyped program may switch the option off with `false`, like any guard.
   const signs = user !== undefined && (user as unknown) !== false
   if (
-    Number(signs) + Number(proof !== undefined) + Number(jwt !== undefined) + Number(actAs !== undefined) >
+    Number(signs) +
+      Number(proof !== undefined) +
+      Number(jwt !== undefined) +
+      Number(actAs !== undefined) >
     1
   )
-    throw invalidRequest('a request has one user: give a user who signs, a proof, a JWT, or a user to act as')
+    throw invalidRequest(
+      'a request has one user: give a user who signs, a proof, a JWT, or a user to act as'
+    )
   // Built from `{}` for speed: V8 gives an empty literal room for four properties.
   const caller = {} as Mutable<Caller>
   caller.id = id
@@ -29,7 +37,8 @@ export function callerOf(id: string, { address, user, proof, jwt, actAs }: Watch
 export const NO_PROVIDER = { verify: refuseJwt, follow: refuseJwt }
 
 async function refuseJwt(): Promise<never> {
-  const message = 'this node has no identity provider, so it cannot verify a JWT; start it with --jwt-keys'
+  const message =
+    'this node has no identity provider, so it cannot verify a JWT; start it with --jwt-keys'
   throw new HalleyError('SIGN_IN_UNSUPPORTED', message)
 }
 

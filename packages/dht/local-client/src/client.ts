@@ -62,7 +62,13 @@ import { extended } from '@halley/model/conflict'
 import type { WatchCursor } from '@halley/request-path'
 import { abortable } from './abortable.ts'
 import { callerOf, NO_PROVIDER } from './callers.ts'
-import { conflictOf, handlerError, isOutOfTurn, type MethodCall, resultOf } from './calls/request.ts'
+import {
+  conflictOf,
+  handlerError,
+  isOutOfTurn,
+  type MethodCall,
+  resultOf
+} from './calls/request.ts'
 import { isWhole } from './checks.ts'
 import type { Counters } from './counters.ts'
 import type { SendDirectly } from './direct.ts'
@@ -86,7 +92,13 @@ import type {
   WriteResult
 } from './options.ts'
 import { demandOf, withClaim } from './owners.ts'
-import { encodedContext, type Success, toGetResult, toWriteResult, wrongResponse } from './results.ts'
+import {
+  encodedContext,
+  type Success,
+  toGetResult,
+  toWriteResult,
+  wrongResponse
+} from './results.ts'
 import { proveUser, type User } from './users.ts'
 
 /** A client's request, as logs name it. */
@@ -260,7 +272,8 @@ export class Client {
 
   #putRequest(name: string, options: PutOptions): PutRequest {
     const key = this.#key(name)
-    const { code, signature, value, context, n, r, w, ttl, pin, ownedBy, update, ...conditions } = options
+    const { code, signature, value, context, n, r, w, ttl, pin, ownedBy, update, ...conditions } =
+      options
     if (code === undefined && value === undefined)
       throw invalidRequest('a put needs code, or a value, or both')
     if (update === true && (conditions.ifAbsent || conditions.ifNoneMatch === '*'))
@@ -333,7 +346,9 @@ export class Client {
     if (ownCopy === true) {
       checkOwnCopy(request, wait)
       const response = await this.#send({ ...request, ownCopy }, options)
-      return extended(toGetResult(request.key, response, decoderOf(options)), { mayBeStale: true } as const)
+      return extended(toGetResult(request.key, response, decoderOf(options)), {
+        mayBeStale: true
+      } as const)
     }
     const waitMs = wait === undefined ? undefined : checked(() => checkedWaitMs(wait))
     return toGetResult(request.key, await this.#send(request, options, waitMs), decoderOf(options))
@@ -349,14 +364,23 @@ export class Client {
     const request = checked(() => {
       const extra = instance && { instance, watching: true as const }
       const demands = { ...pinOf(pin), ...demandOf(key, ownedBy) }
-      return { op: 'get' as const, key: this.#key(key), ...payloadOf(payload), ...demands, ...extra }
+      return {
+        op: 'get' as const,
+        key: this.#key(key),
+        ...payloadOf(payload),
+        ...demands,
+        ...extra
+      }
     })
     const caller = callerOf(this.#self, others)
     const { jwt, user } = others
     const decode = decoderOf(others)
     if (jwt === undefined)
       return abortable((ended) => this.#changes(request, caller, decode, ended, user), signal)
-    return abortable((ended) => this.#changesWhileValid(request, caller, jwt, decode, ended), signal)
+    return abortable(
+      (ended) => this.#changesWhileValid(request, caller, jwt, decode, ended),
+      signal
+    )
   }
 
   /** The changes for a user who has signed in. They end with an error as soon as the JWT is no longer valid. */
@@ -391,7 +415,9 @@ export class Client {
     for await (const { response, isRefused } of this.#cursors(request, caller, signal, user)) {
       if (isRefused && !response.ok) throw errorOf(response.failure)
       if (response.ok) state = toGetResult(key, response, decode)
-      const change = response.ok ? state : extended(state, { error: errorFor(request, response.failure) })
+      const change = response.ok
+        ? state
+        : extended(state, { error: errorFor(request, response.failure) })
       const reads = readsOf(response)
       yield reads === undefined ? change : extended(change, { reads })
     }
@@ -421,7 +447,12 @@ export class Client {
   }
 
   /** The caller with the proof of its user, if it has one. */
-  #signed(request: ClientRequest, caller: Caller, user: User | undefined, ttl?: PutOptions['ttl']): Caller {
+  #signed(
+    request: ClientRequest,
+    caller: Caller,
+    user: User | undefined,
+    ttl?: PutOptions['ttl']
+  ): Caller {
     if (!user) return caller
     const audience = this.#node.audience?.() ?? []
     const signing = { now: this.#node.now(), audience, attempt: caller.attempt, ttl }
@@ -430,7 +461,8 @@ export class Client {
 
   static {
     countUnsentCall = (client) => {
-      for (const name of ['methodCalls', 'failedMethodCalls', 'failures'] as const) client.#counters.add(name)
+      for (const name of ['methodCalls', 'failedMethodCalls', 'failures'] as const)
+        client.#counters.add(name)
     }
     sendThrough = (client) => (request, sender) => {
       client.#counters.add(request.op === 'get' ? 'gets' : 'puts')
@@ -512,7 +544,10 @@ export class Client {
         usage: NO_USAGE,
         coordinator: this.#self
       }
-    return toWriteResult(request.key, await this.#send(ownerProof ? { ...request, ownerProof } : request))
+    return toWriteResult(
+      request.key,
+      await this.#send(ownerProof ? { ...request, ownerProof } : request)
+    )
   }
 
   async inspect(key: string, options: InspectOptions = {}): Promise<Inspection> {
@@ -538,7 +573,9 @@ export class Client {
 
   async source(key: string): Promise<ObjectSource[]> {
     this.#counters.add('gets')
-    const response = await this.#send(checked(() => ({ op: 'get', key: this.#key(key), source: true })))
+    const response = await this.#send(
+      checked(() => ({ op: 'get', key: this.#key(key), source: true }))
+    )
     if (response.op !== 'get') throw wrongResponse(response)
     return response.replies.map(({ value, dot }) => {
       const source = String(decodeValue(value, 'the source', PLAIN_VALUE_BYTES))
@@ -551,7 +588,11 @@ export class Client {
     return (await this.#signIn.verify(jwt)).login.user
   }
 
-  async #send(request: ClientRequest, options: SendOptions = {}, waitMs?: number): Promise<Success> {
+  async #send(
+    request: ClientRequest,
+    options: SendOptions = {},
+    waitMs?: number
+  ): Promise<Success> {
     // While a class is being undone, its instances are on hold. Calls have waited for that already, but a put or a get by key may change one too.
     const isPut = request.op === 'put' && request.restored === undefined
     if (isPut || (request.op === 'get' && !request.instance && mayTakeEffect(request)))
@@ -588,10 +629,16 @@ export class Client {
     if (idempotencyKey !== undefined) caller.attempt = attemptOf(idempotencyKey, options)
     // A capability is the token with which the object can reply to this caller later.
     if (waitMs !== undefined)
-      caller.capability = capabilityOf(this.#self, randomBytes(16).toString('hex'), this.#node.now() + waitMs)
+      caller.capability = capabilityOf(
+        this.#self,
+        randomBytes(16).toString('hex'),
+        this.#node.now() + waitMs
+      )
     // The driver notices only aborts that happen after it has got the request.
-    if (signal?.aborted) throw new HalleyError('TIMEOUT', 'the client has stopped waiting; nothing was done')
-    const name = requestId === undefined ? undefined : { id: checkedId(requestId), isTraced: traced }
+    if (signal?.aborted)
+      throw new HalleyError('TIMEOUT', 'the client has stopped waiting; nothing was done')
+    const name =
+      requestId === undefined ? undefined : { id: checkedId(requestId), isTraced: traced }
     const signed = this.#signed(request, caller, options.user, options.ttl)
     const sent = signed.proof === undefined ? request : withoutUnnamed(request)
     return this.#node.request(sent, signed, waitMs, name, signal, options.onWaiting)
@@ -605,11 +652,17 @@ export class Client {
     // A failed read of Halley's own objects, such as the catalog of classes, is not a client's failure: it serves many requests at once, or none.
     const isOwnRead = isOwnKey(request.key) && (request.op === 'get' || request.op === 'inspect')
     if (!isOwnRead) this.#counters.add('failures')
-    if (request.op === 'call' && !isOutOfTurn(failure, after)) this.#counters.add('failedMethodCalls')
+    if (request.op === 'call' && !isOutOfTurn(failure, after))
+      this.#counters.add('failedMethodCalls')
     // Clients retry a TIMEOUT unless it has an `outcome`. That is safe with an idempotency key, or for a harmless get. Any other change of an
     // ordered object is therefore marked with an unknown outcome.
     const isChange = request.op === 'get' ? request.instance !== undefined : mayTakeEffect(request)
-    if (failure.code === 'TIMEOUT' && isOrdered(request.key) && isChange && idempotencyKey === undefined)
+    if (
+      failure.code === 'TIMEOUT' &&
+      isOrdered(request.key) &&
+      isChange &&
+      idempotencyKey === undefined
+    )
       return errorOf(withUnknownOutcome(failure))
     return errorFor(request, failure)
   }
@@ -646,7 +699,9 @@ const PRINTABLE = /^[ -~]*$/
 const VISIBLE = /^[!-~]+$/
 
 function isShortAscii(text: unknown): boolean {
-  return typeof text === 'string' && text.length <= IDEMPOTENCY_KEY_CHARACTERS && PRINTABLE.test(text)
+  return (
+    typeof text === 'string' && text.length <= IDEMPOTENCY_KEY_CHARACTERS && PRINTABLE.test(text)
+  )
 }
 
 function checkedId(id: string): string {
@@ -656,7 +711,8 @@ function checkedId(id: string): string {
 }
 
 function checkOwnCopy({ key, payload }: GetRequest, wait: GetOptions['wait']): void {
-  if (isOrdered(key)) throw invalidRequest('an ordered object is never read stale: its get has no "ownCopy"')
+  if (isOrdered(key))
+    throw invalidRequest('an ordered object is never read stale: its get has no "ownCopy"')
   // The object could not record such a get. So one that counts wrong passwords would let a client guess without limit.
   if (payload !== undefined || wait !== undefined)
     throw invalidRequest(
@@ -702,13 +758,16 @@ function conditionsOf(
 function matchOf(key: Key, given: string | readonly string[] | undefined): Conditions['match'] {
   if (given === undefined || given === '*') return given
   const contexts = typeof given === 'string' ? [given] : given
-  if (contexts.length <= CONDITION_CONTEXTS) return contexts.map((context) => decodeContext(key, context))
+  if (contexts.length <= CONDITION_CONTEXTS)
+    return contexts.map((context) => decodeContext(key, context))
   const message = `a condition names ${contexts.length} contexts; at most ${CONDITION_CONTEXTS} are allowed`
   throw invalidRequest(message)
 }
 
 function payloadOf(payload: Value | undefined): { payload?: EncodedValue } {
-  return payload === undefined ? {} : { payload: encodeValue(payload, 'the payload', PAYLOAD_BYTES) }
+  return payload === undefined
+    ? {}
+    : { payload: encodeValue(payload, 'the payload', PAYLOAD_BYTES) }
 }
 
 function pinOf(pin: string | undefined): { pin?: string } {

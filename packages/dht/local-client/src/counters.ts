@@ -5,7 +5,8 @@ import { Timings } from './timings.ts'
 
 export const DRIVER_COUNTS = {
   methodCalls: 'calls of methods asked of this node by its own clients',
-  failedMethodCalls: 'calls of its own clients that failed, or whose method threw; `failures` includes them',
+  failedMethodCalls:
+    'calls of its own clients that failed, or whose method threw; `failures` includes them',
   puts: 'puts asked of this node by its own clients',
   gets: 'gets asked of this node by its own clients',
   watches: 'times that a client of this node began to watch an object',
@@ -51,13 +52,15 @@ export const DRIVER_COUNTS = {
     'stored budget overdrafts found damaged on the disk at the start: they are forgiven. Replace the disk',
   unwrittenDebts:
     'times that budget overdrafts could not be written to the disk: a restart forgives them. Make room on the disk, or replace it',
-  corruptIndexEntries: 'entries of the index found damaged on the disk at the start. Replace the disk',
+  corruptIndexEntries:
+    'entries of the index found damaged on the disk at the start. Replace the disk',
   corruptMemberships:
     'times that the stored membership of the ring was unreadable at the start. Replace the disk',
   protocolFaults:
     'connections closed because a peer broke the protocol. The peer runs another version, or lies: `halley peers` lists the peers',
   runsStarted: 'runs of workflows that this node has started, as their leader',
-  runSteps: 'steps that those runs have begun: calls, requests, sleeps, and waits for signals and other runs',
+  runSteps:
+    'steps that those runs have begun: calls, requests, sleeps, and waits for signals and other runs',
   runsCompleted: 'runs of workflows that have completed at this node',
   runsCancelled: 'runs of workflows that have ended at this node because they were cancelled',
   runsFailed:
@@ -92,7 +95,11 @@ const BY_CODE: Readonly<Record<string, DriverCount>> = {
 }
 
 /** Counts a run of a handler. @param failed the error code, if it failed */
-export function countInvocation(counters: Counters, event: string, failed: string | undefined): void {
+export function countInvocation(
+  counters: Counters,
+  event: string,
+  failed: string | undefined
+): void {
   counters.add('invocations')
   if (event === 'merge') counters.add('mergeInvocations')
   if (failed === undefined) return

@@ -6,7 +6,13 @@ import type { Success } from './results.ts'
 /** Who has sent a request, and which attempt it is. */
 export type Sender = Pick<
   PutOptions,
-  'address' | 'requestId' | 'traced' | 'idempotencyKey' | 'idempotencyScope' | 'elapsedMs' | 'signal'
+  | 'address'
+  | 'requestId'
+  | 'traced'
+  | 'idempotencyKey'
+  | 'idempotencyScope'
+  | 'elapsedMs'
+  | 'signal'
 >
 
 /** Counts the request, and resolves with the driver's response. @throws HalleyError as `Client` does for the same request */

@@ -31,13 +31,15 @@ export const LIBRARY_ERRORS = {
     advice: 'The message says what is allowed.'
   },
   PLACEMENT_MISMATCH: {
-    means: 'the data folder belongs to a member of a ring, or to a ring with another number of partitions',
+    means:
+      'the data folder belongs to a member of a ring, or to a ring with another number of partitions',
     advice: 'Start the node with the placement that it had, or with another folder.'
   },
   NODE_EXPOSED: {
     means:
       'the node would serve other machines without tokens or users, or it has tokens, users, logins or a ring at a reachable address but no secret',
-    advice: 'Add the protection that the message names. If the node is meant to be open, add `--insecure`.'
+    advice:
+      'Add the protection that the message names. If the node is meant to be open, add `--insecure`.'
   },
   NODE_LEFT: {
     means: 'the node of this data folder has left the ring',
@@ -54,7 +56,8 @@ export const LIBRARY_ERRORS = {
     advice: '[Signing in](../build/client.md#signing-in) has examples.'
   },
   WEBHOOKS_INVALID: {
-    means: 'a destination of webhooks is incomplete or wrong, or one of its credentials cannot be read',
+    means:
+      'a destination of webhooks is incomplete or wrong, or one of its credentials cannot be read',
     advice: '[Destinations](../build/outbox.md#destinations) has an example.'
   },
   TUNING_INVALID: {
@@ -72,7 +75,8 @@ export const LIBRARY_ERRORS = {
   NOT_OWNER: {
     means:
       'only the [creator](../operate/trust.md#the-creator) of a class, an instance, the list of releases or a single object with an owner may do this, and the request lacks its key or comes from another node; details: owner (the key), or creator (the node)',
-    advice: 'Name the key with `--owner-key`, or use the creator’s node. Or deploy under another name.'
+    advice:
+      'Name the key with `--owner-key`, or use the creator’s node. Or deploy under another name.'
   },
   RELEASE_UNKNOWN: {
     means: 'there is no earlier release, or the cluster has lost a file of a page',
@@ -84,10 +88,12 @@ export const LIBRARY_ERRORS = {
   },
   ARGUMENTS_INVALID: {
     means: 'the arguments do not fit the parameters of the method, which did not run',
-    advice: 'The message names the argument. An object may have only the properties of its declared type.'
+    advice:
+      'The message names the argument. An object may have only the properties of its declared type.'
   },
   METHOD_THREW: {
-    means: 'a method threw an error without a `code`, and changed nothing; an error that has one keeps it',
+    means:
+      'a method threw an error without a `code`, and changed nothing; an error that has one keeps it',
     advice: 'The message is that of the error. `halley logs CLASS/ID` shows where it was thrown.'
   },
   RUN_UNKNOWN: {
@@ -110,7 +116,8 @@ export const LIBRARY_ERRORS = {
       'Give the child a new id, such as `crypto.randomUUID()`. To wait for the earlier child, call `result()`.'
   },
   RUN_CANCELLED: {
-    means: 'the run was cancelled. Its steps throw this, except in cleanup, and its result rejects with it',
+    means:
+      'the run was cancelled. Its steps throw this, except in cleanup, and its result rejects with it',
     advice: 'The message has the reason.'
   },
   CLEANUP_ABANDONED: {
@@ -132,7 +139,8 @@ export const LIBRARY_ERRORS = {
   WORKFLOW_THREW: {
     means:
       'a workflow threw an error without a `code`, so its run has failed; an error that has one keeps it',
-    advice: 'Deploy fixed code and [resume](../build/workflows.md#when-a-run-fails) the run, or cancel it.'
+    advice:
+      'Deploy fixed code and [resume](../build/workflows.md#when-a-run-fails) the run, or cancel it.'
   },
   REPLAY_DIFFERS: {
     means:

@@ -187,7 +187,9 @@ const LOOKUPS = 8
 export async function discoverAllNodes(network: Pick<Network, 'peers' | 'closest'>): Promise<void> {
   let known = network.peers().length
   for (let [probe, fruitless] = [0, 0]; known >= NEAREST && fruitless < known;) {
-    await Promise.all(Array.from({ length: LOOKUPS }, () => network.closest(`export ${probe++}`, NEAREST)))
+    await Promise.all(
+      Array.from({ length: LOOKUPS }, () => network.closest(`export ${probe++}`, NEAREST))
+    )
     const found = network.peers().length
     fruitless = found > known ? 0 : fruitless + LOOKUPS
     known = Math.max(known, found)
@@ -233,15 +235,25 @@ function isCursor({ after, silent, ns }: Cursor): boolean {
  * @param before the cursor with which this page was requested
  * @param asked how many other nodes were asked
  */
-export function exportPage(page: Collected, before: string | undefined, now: Millis, asked = 0): ExportPage {
+export function exportPage(
+  page: Collected,
+  before: string | undefined,
+  now: Millis,
+  asked = 0
+): ExportPage {
   const { objects, unread, ns, more } = page
-  const silent = [...(before === undefined ? [] : decodeCursor(before, isCursor).silent), ...page.silent]
+  const silent = [
+    ...(before === undefined ? [] : decodeCursor(before, isCursor).silent),
+    ...page.silent
+  ]
   const answered = asked - page.silent.length
   return {
     objects: objects.flatMap(({ key, record }) => exported(key, record, now) ?? []),
     unread,
     silent,
-    ...(more !== undefined && { next: encodeCursor({ ns, after: more, silent, answered } satisfies Cursor) })
+    ...(more !== undefined && {
+      next: encodeCursor({ ns, after: more, silent, answered } satisfies Cursor)
+    })
   }
 }
 
@@ -254,7 +266,16 @@ export function exported(key: Key, record: ObjectRecord, now: Millis): ExportedO
 
 /** The lineage and the history name dots, which mean nothing where the version is imported. Nor does the failure of a timer. Incarnations are secret. */
 function versionOf(
-  { lineage, history, createdAt, timerFailures, predecessors, requests, isBlind, ...sibling }: Sibling,
+  {
+    lineage,
+    history,
+    createdAt,
+    timerFailures,
+    predecessors,
+    requests,
+    isBlind,
+    ...sibling
+  }: Sibling,
   hasSiblings: boolean
 ): ExportedVersion {
   const { state, code, timers, quorum, owner, expiresAt } = sibling
@@ -311,10 +332,14 @@ function isPlain({ code, timers, fields, n, r, w, owner = '' }: ExportedVersion)
 function siblingOf(version: ExportedVersion, base: Quorum): Omit<Sibling, 'dot'> {
   const { code, handlers, signature, timers, n, r, w, owner, expiresAt, fields } = version
   for (const [name, text] of Object.entries({ code, signature, owner, fields }))
-    if (text !== undefined && typeof text !== 'string') throw invalidRequest(`"${name}" has to be a string`)
+    if (text !== undefined && typeof text !== 'string')
+      throw invalidRequest(`"${name}" has to be a string`)
   if (expiresAt !== undefined && !isWhole(expiresAt))
     throw invalidRequest('"expiresAt" has to be in milliseconds since 1970')
-  if (code !== undefined && !(Array.isArray(handlers) && handlers.every((name) => typeof name === 'string')))
+  if (
+    code !== undefined &&
+    !(Array.isArray(handlers) && handlers.every((name) => typeof name === 'string'))
+  )
     throw invalidRequest(
       '"code" needs "handlers", the list of their names; halley put stores code without it'
     )
@@ -326,7 +351,9 @@ function siblingOf(version: ExportedVersion, base: Quorum): Omit<Sibling, 'dot'>
     kind: 'value',
     state: encodeValueOf(version, 'the value'),
     ...(code !== undefined &&
-      handlers && { code: fromLegacyCode({ source: code, hash: '', handlers, ...defined({ signature }) }) }),
+      handlers && {
+        code: fromLegacyCode({ source: code, hash: '', handlers, ...defined({ signature }) })
+      }),
     ...defined({ timers }),
     ...(isQuorum ? { quorum: parseQuorum({ n, r, w }, base) } : {}),
     born: ACTOR,
@@ -346,7 +373,16 @@ function fieldsIn(hex: string): Partial<Sibling> {
 }
 
 function isTimer(timer: Timer): boolean {
-  const { name, due, every, on, failures, scheduled, given = true, unknownFields = '' } = timer ?? {}
+  const {
+    name,
+    due,
+    every,
+    on,
+    failures,
+    scheduled,
+    given = true,
+    unknownFields = ''
+  } = timer ?? {}
   return (
     typeof name === 'string' &&
     isWhole(due) &&

@@ -21,7 +21,14 @@ const EXPECTED = { ...ASKED, pin: true, ownedBy: true } as const
 const CONDITIONAL = { ...EXPECTED, ifMatch: true, ifNoneMatch: true } as const
 export const OWNERSHIP = { ownerKey: true, ownerProof: true } as const
 const OWNER = { ...OWNERSHIP, owned: true } as const
-const WRITE = { ...CONDITIONAL, ...OWNER, handTo: true, adopt: true, update: true, ifAbsent: true } as const
+const WRITE = {
+  ...CONDITIONAL,
+  ...OWNER,
+  handTo: true,
+  adopt: true,
+  update: true,
+  ifAbsent: true
+} as const
 const CODE = { code: true, signature: true } as const
 const SET = { ...WRITE, n: true, r: true, w: true, ttl: true } as const
 const CALL = { ...ASKED, wait: true, isVisitor: true, after: true, onWaiting: true } as const

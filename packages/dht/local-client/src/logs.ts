@@ -111,9 +111,12 @@ export class Logs {
     // Query functions log under the key `CLASS/`, so their lines have an empty id.
     for (const key of id === undefined ? logs.#byKey.keys() : [prefix + id])
       if (key.startsWith(prefix) || key === `${name}/`)
-        for (const line of logs.read(key, after).lines) lines.push({ ...line, id: key.slice(prefix.length) })
+        for (const line of logs.read(key, after).lines)
+          lines.push({ ...line, id: key.slice(prefix.length) })
     const lost =
-      id === undefined ? (logs.#lostUpTo.peek(prefix) ?? 0) > after : logs.read(prefix + id, after).lost
+      id === undefined
+        ? (logs.#lostUpTo.peek(prefix) ?? 0) > after
+        : logs.read(prefix + id, after).lost
     return { lines: lines.sort((a, b) => a.seq - b.seq), lost }
   }
 

@@ -58,7 +58,12 @@ export function signText(text: string, privateKey: string): string {
 
 /** Whether `signText` made the signature with the private key of this public one. */
 export function isSignedText(text: string, signature: string, publicKey: string): boolean {
-  return verify(null, Buffer.from(text), publicKeyOf(publicKey), Buffer.from(signature, 'base64url'))
+  return verify(
+    null,
+    Buffer.from(text),
+    publicKeyOf(publicKey),
+    Buffer.from(signature, 'base64url')
+  )
 }
 
 /** @throws HalleyError OPERATOR_KEY_INVALID */
@@ -89,7 +94,9 @@ export class Operators {
   /** Whether an operator has signed the code with this SHA-256, in hex. */
   hasSigned(hash: string, signature: string | undefined): boolean {
     if (signature === undefined || this.#keys.size === 0) return false
-    return this.#verdicts.getOrInsertComputed(`${hash} ${signature}`, () => this.#verify(hash, signature))
+    return this.#verdicts.getOrInsertComputed(`${hash} ${signature}`, () =>
+      this.#verify(hash, signature)
+    )
   }
 
   #verify(hash: string, signature: string): boolean {
@@ -116,7 +123,9 @@ function publicKeyOf(text: string): KeyObject {
     if (!/^[\w-]{43}$/.test(text)) throw new Error('43 characters are wanted, of base64url')
     return createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x: text }, format: 'jwk' })
   } catch (error) {
-    throw invalid(`"${text.slice(0, 80)}" is not an operator's public key: ${(error as Error).message}`)
+    throw invalid(
+      `"${text.slice(0, 80)}" is not an operator's public key: ${(error as Error).message}`
+    )
   }
 }
 

@@ -325,7 +325,11 @@ export interface OwnedEntries {
    * Adds entries, and returns all that the key has now.
    * @throws HalleyError SIGNATURE_INVALID, NOT_A_WRITER, REFUSED, SUPERSEDED, VALUE_TOO_LARGE, RECORD_FULL, …
    */
-  write(key: string, entries: readonly SignedEntry[], options?: OwnedOptions): Promise<SignedEntry[]>
+  write(
+    key: string,
+    entries: readonly SignedEntry[],
+    options?: OwnedOptions
+  ): Promise<SignedEntry[]>
   /** As for an object. The `value` of each state is the list of entries. */
   watch(key: string, options?: OwnedOptions): AsyncGenerator<Change, void, void>
 }

@@ -51,7 +51,11 @@ type Intent = Pick<OwnerClaim, 'adopt' | 'handTo'>
  * @param request for a [single object](../build/objects/guarding.md#an-owner). Default: the proof is for classes and releases
  * @throws HalleyError OPERATOR_KEY_INVALID
  */
-export function proveOwner(privateKey: string, now: number = wallMs(), request?: OwnerRequest): string {
+export function proveOwner(
+  privateKey: string,
+  now: number = wallMs(),
+  request?: OwnerRequest
+): string {
   const time = Math.round(now)
   if (request === undefined)
     return `${publicKeyFor(privateKey)}.${time}.${signText(classOwnerText(time), privateKey)}`
@@ -92,7 +96,9 @@ function intentOf({ adopt, handTo }: Pick<OwnerRequest, 'adopt' | 'handTo'>): In
   }
 }
 
-const PROOF = new RegExp(`^([\\w-]{43})\\.(\\d{1,15})\\.([\\w-]{86})\\.([!-~]{0,${AUDIENCE_CHARACTERS}})$`)
+const PROOF = new RegExp(
+  `^([\\w-]{43})\\.(\\d{1,15})\\.([\\w-]{86})\\.([!-~]{0,${AUDIENCE_CHARACTERS}})$`
+)
 
 /**
  * The request with the owner's claim, if the options have a key or a proof.
@@ -120,7 +126,10 @@ export function withClaim<Request extends ClaimableRequest>(
     return { ...request, claim: sign(request, ownerKey, intent, Math.round(now()), audience()) }
   const [, key, time, signature, names] = PROOF.exec(ownerProof ?? '') ?? []
   if (key !== undefined)
-    return { ...request, claim: { ...intent, key, signedAt: Number(time), signature, audience: names } }
+    return {
+      ...request,
+      claim: { ...intent, key, signedAt: Number(time), signature, audience: names }
+    }
   throw new HalleyError(
     'NOT_OWNER',
     "the proof of the owner's key is invalid. One for a single object has to name its request, unlike one for a class"
@@ -130,6 +139,7 @@ export function withClaim<Request extends ClaimableRequest>(
 /** The part of a request that demands an owner. @throws HalleyError or ModelError REQUEST_INVALID */
 export function demandOf(key: string, ownedBy: string | undefined): { ownedBy?: string } {
   if (ownedBy === undefined) return {}
-  if (isOwned(key)) throw invalidRequest('an owned key has its owner in its name, and takes no "ownedBy"')
+  if (isOwned(key))
+    throw invalidRequest('an owned key has its owner in its name, and takes no "ownedBy"')
   return { ownedBy: parseOwner(ownedBy) }
 }

@@ -20,7 +20,10 @@ import type { GetResult, WriteResult } from './options.ts'
 export type Success = Exclude<ClientResponse, FailedResponse>
 
 /** The context of an ordered object has one entry, which is its revision. */
-export function encodedContext(key: Key, vector: VersionVector): Pick<GetResult, 'context' | 'revision'> {
+export function encodedContext(
+  key: Key,
+  vector: VersionVector
+): Pick<GetResult, 'context' | 'revision'> {
   const context = encodeContext(key, vector)
   const revision = isOrdered(key) ? Object.values(vector)[0] : undefined
   return revision === undefined ? { context } : { context, revision }
@@ -52,7 +55,10 @@ export function toWriteResult(key: Key, response: Success): WriteResult {
   if (response.op !== 'put' && response.op !== 'delete') throw wrongResponse(response)
   const { signed, value, code, ttlIgnored, concurrent } = response
   const { context, revision } = encodedContext(key, response.context)
-  const result = { versions: response.dots.map(showDot), context } as unknown as Mutable<WriteResult>
+  const result = {
+    versions: response.dots.map(showDot),
+    context
+  } as unknown as Mutable<WriteResult>
   if (revision !== undefined) result.revision = revision
   result.usage = response.usage
   result.coordinator = response.coordinator
@@ -74,6 +80,15 @@ function toSibling(
 }
 
 /** The error for a peer's response that belongs to another kind of request. */
-export function wrongResponse({ op, coordinator }: { op: string; coordinator: string }): HalleyError {
-  return new HalleyError('TIMEOUT', `the coordinator ${coordinator} answered another kind of request (${op})`)
+export function wrongResponse({
+  op,
+  coordinator
+}: {
+  op: string
+  coordinator: string
+}): HalleyError {
+  return new HalleyError(
+    'TIMEOUT',
+    `the coordinator ${coordinator} answered another kind of request (${op})`
+  )
 }

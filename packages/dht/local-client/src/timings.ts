@@ -38,7 +38,12 @@ export class Timings {
   add(part: Timing['part'], operation: string, ms: number, times = 1): void {
     let histogram = this.#histograms.find((one) => one.operation === operation && one.part === part)
     if (histogram === undefined) {
-      histogram = { part, operation, buckets: new Array(TIMING_BOUNDS.length + 1).fill(0), seconds: 0 }
+      histogram = {
+        part,
+        operation,
+        buckets: new Array(TIMING_BOUNDS.length + 1).fill(0),
+        seconds: 0
+      }
       this.#histograms.push(histogram)
     }
     histogram.buckets[bucketOf(ms)]! += times

@@ -25,14 +25,18 @@ export function proveUser(
   const key = privateKeyOf(user)
   // All attempts share one id. Otherwise a node could replay the proof of a retry as a new request.
   const jti =
-    attempt === undefined ? randomBytes(12).toString('base64url') : sha256(`${attempt.scope}\n${attempt.id}`)
+    attempt === undefined
+      ? randomBytes(12).toString('base64url')
+      : sha256(`${attempt.scope}\n${attempt.id}`)
   const claims = {
     sub: user.id,
     iat: Math.floor(now / 1_000),
     jti,
     ...(audience.length > 0 && { aud: audience })
   }
-  return proofOf(request, claims, ttl, (text) => sign(null, Buffer.from(text), key).toString('base64url'))
+  return proofOf(request, claims, ttl, (text) =>
+    sign(null, Buffer.from(text), key).toString('base64url')
+  )
 }
 
 /** The id of a user who has the matching secret. @throws HalleyError REQUEST_INVALID */

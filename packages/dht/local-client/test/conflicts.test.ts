@@ -37,7 +37,10 @@ test('a version that conflicts with one that cannot reply is a sibling', async (
 })
 
 test('a call that an older coordinator answers for each sibling fails, and may have taken effect', async () => {
-  for (const replies of [[reply(1), reply(1)], [null, null].map((value) => reply(value, { silent: true }))])
+  for (const replies of [
+    [reply(1), reply(1)],
+    [null, null].map((value) => reply(value, { silent: true }))
+  ])
     await assert.rejects(call(answering(...replies)), ({ code, details }) => {
       assert.deepEqual([code, details.outcome], ['CONFLICT', 'unknown'])
       return true
@@ -53,7 +56,11 @@ test('a watch keeps a conflict beside an error, and beside the reads of a method
   const got = responseOf([reply(1), reply(2)])
   const failed = { ok: false, failure: { code: 'TIMEOUT', message: 'late' } } as const
   const cursors = [{ ...got, reads: [] }, failed].map((response) => ({ response, context: {} }))
-  const client = clientOf({ now: () => 0, request: async () => got, next: async () => cursors.shift() })
+  const client = clientOf({
+    now: () => 0,
+    request: async () => got,
+    next: async () => cursors.shift()
+  })
   const changes = await Array.fromAsync(client.watch('k'))
   assert.deepEqual(
     changes.map(({ error }) => error?.code),

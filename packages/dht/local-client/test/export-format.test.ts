@@ -5,7 +5,13 @@ import { applyEdits, DEFAULT_QUORUM, EMPTY_RECORD, encodeValue, sha256 } from '@
 import { exported, recordOf } from '../src/export-format.ts'
 
 const removed = { fields: [{ name: '#n', hadValue: true }] }
-const code = { source: 's', hash: sha256('s'), handlers: ['onGet'], isDeployed: true, removed } as const
+const code = {
+  source: 's',
+  hash: sha256('s'),
+  handlers: ['onGet'],
+  isDeployed: true,
+  removed
+} as const
 
 test('an export has the marks of its format, and keeps the fields of a later release, but no lineage', () => {
   const content = {
@@ -28,7 +34,9 @@ test('an export has the marks of its format, and keeps the fields of a later rel
 test('an import refuses a plain value that could not be stored', () => {
   const timers = [{ name: 'x'.repeat(100_000), due: 1, on: 'primary' }] as const
   for (const more of [{ owner: 'x'.repeat(1_000) }, { timers }])
-    assert.throws(() => recordOf([{ value: 1, ...more }], DEFAULT_QUORUM, 0), { code: 'REQUEST_INVALID' })
+    assert.throws(() => recordOf([{ value: 1, ...more }], DEFAULT_QUORUM, 0), {
+      code: 'REQUEST_INVALID'
+    })
   const tooMany = Array.from({ length: 1_000 }, (_, value) => ({ value }))
   assert.throws(() => recordOf(tooMany, DEFAULT_QUORUM, 0), { code: 'REQUEST_INVALID' })
   const mixed = [
@@ -40,5 +48,7 @@ test('an import refuses a plain value that could not be stored', () => {
 
 test('an import refuses fields that are malformed, or required and unknown', () => {
   for (const fields of ['', 'no hex', '6401', '65010700'])
-    assert.throws(() => recordOf([{ value: 1, fields }], DEFAULT_QUORUM, 0), { code: 'REQUEST_INVALID' })
+    assert.throws(() => recordOf([{ value: 1, fields }], DEFAULT_QUORUM, 0), {
+      code: 'REQUEST_INVALID'
+    })
 })

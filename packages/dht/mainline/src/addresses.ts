@@ -98,7 +98,9 @@ export function readCompact(bytes: Uint8Array, at: number, family: Family): Endp
 
 export function readCompactList(bytes: Uint8Array, family: Family): Endpoint[] {
   const width = COMPACT_BYTES[family]
-  return Array.from({ length: bytes.length / width }, (_, at) => readCompact(bytes, at * width, family))
+  return Array.from({ length: bytes.length / width }, (_, at) =>
+    readCompact(bytes, at * width, family)
+  )
 }
 
 /** `0.0.0.0` and `::` stand for this machine. */
@@ -120,7 +122,8 @@ export function scopeAt(bytes: Uint8Array, at: number, family: Family): number {
     return isUniqueLocal || isLinkLocal ? SCOPES.network : SCOPES.internet
   }
   if (first === 127 || first === 0) return SCOPES.machine
-  const isPrivate = first === 10 || (first === 172 && second >> 4 === 1) || (first === 192 && second === 168)
+  const isPrivate =
+    first === 10 || (first === 172 && second >> 4 === 1) || (first === 192 && second === 168)
   const isLinkLocal = first === 169 && second === 254
   // 100.64.0.0/10 is for carriers' NAT, and VPNs use it too.
   const isShared = first === 100 && second >> 6 === 1
@@ -179,5 +182,7 @@ export function showEndpoint({ ip, port }: Endpoint): string {
 }
 
 function isMapped(bytes: Uint8Array): boolean {
-  return bytes[10] === 0xff && bytes[11] === 0xff && bytes.subarray(0, 10).every((byte) => byte === 0)
+  return (
+    bytes[10] === 0xff && bytes[11] === 0xff && bytes.subarray(0, 10).every((byte) => byte === 0)
+  )
 }

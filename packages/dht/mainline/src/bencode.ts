@@ -176,7 +176,8 @@ class Decoder {
     const hasZero = this.#bytes[begin] === ZERO && this.#at - begin > 1
     if (hasZero && !this.#isLoose) throw this.#invalid('a length with a leading zero')
     this.#at++
-    if (this.#at + length > this.#bytes.length) throw this.#invalid('a string longer than the input')
+    if (this.#at + length > this.#bytes.length)
+      throw this.#invalid('a string longer than the input')
     return length
   }
 
@@ -190,13 +191,15 @@ class Decoder {
     while (byte !== undefined && byte >= ZERO && byte <= NINE) {
       value = value * 10 + byte - ZERO
       byte = this.#bytes[++this.#at]
-      if (this.#at - begin > INTEGER_CHARACTERS) throw this.#invalid('an integer of more than 64 bits')
+      if (this.#at - begin > INTEGER_CHARACTERS)
+        throw this.#invalid('an integer of more than 64 bits')
     }
     const count = this.#at - digits
     if (byte !== END || count === 0) throw this.#invalid('no integer')
     if (this.#bytes[digits] === ZERO && (count > 1 || negative) && !this.#isLoose)
       throw this.#invalid('an integer with a leading zero')
-    const text = value > Number.MAX_SAFE_INTEGER ? this.#bytes.toString('latin1', begin, this.#at) : undefined
+    const text =
+      value > Number.MAX_SAFE_INTEGER ? this.#bytes.toString('latin1', begin, this.#at) : undefined
     this.#at++
     if (text === undefined) return negative ? -value : value
     const large = BigInt(text)
@@ -233,7 +236,8 @@ function encoded(value: Encodable): string {
   if (typeof value === 'string') return encoded(Buffer.from(value))
   if (value instanceof Uint8Array) return `${value.length}:${Buffer.from(value).toString('latin1')}`
   if (Array.isArray(value)) return `l${value.map(encoded).join('')}e`
-  const entries: [string, Encodable | undefined][] = value instanceof Map ? [...value] : Object.entries(value)
+  const entries: [string, Encodable | undefined][] =
+    value instanceof Map ? [...value] : Object.entries(value)
   entries.sort(([a], [b]) => (a < b ? -1 : 1))
   const given = entries.map(([key, item]) =>
     item === undefined ? '' : `${key.length}:${key}${encoded(item)}`

@@ -99,7 +99,10 @@ export async function createMainline(options: MainlineOptions = {}): Promise<Mai
     async announce(given, port) {
       const infoHash = bytesOf(given)
       if (!Number.isInteger(port) || port < 1 || port > 65_535)
-        throw new ModelError('REQUEST_INVALID', 'announce takes an info-hash, and a port from 1 to 65535')
+        throw new ModelError(
+          'REQUEST_INVALID',
+          'announce takes an info-hash, and a port from 1 to 65535'
+        )
       withdraw(infoHash)
       const withdrawing = new AbortController()
       announced.set(infoHash.toString('hex'), withdrawing)
@@ -108,7 +111,14 @@ export async function createMainline(options: MainlineOptions = {}): Promise<Mai
         (client) =>
           new Promise((resolve, reject) => {
             const onRound = ({ length }: readonly unknown[]): void => resolve(length > 0)
-            const announcement = new Announcement({ client, clock, infoHash, port, onRound, signal: until })
+            const announcement = new Announcement({
+              client,
+              clock,
+              infoHash,
+              port,
+              onRound,
+              signal: until
+            })
             // One that was withdrawn has nothing left to fail at.
             announcement.run().then(() => resolve(true), reject)
           })

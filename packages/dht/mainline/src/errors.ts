@@ -30,7 +30,8 @@ export const MAINLINE_ERRORS = {
   },
   NO_DIRECT_PATH: {
     means: 'a warning of a swarm: Mainline lists a peer, but a symmetric NAT is in the way',
-    advice: 'Run `halley start` on a public machine, and give both peers its address as `bootstrap`.'
+    advice:
+      'Run `halley start` on a public machine, and give both peers its address as `bootstrap`.'
   }
 } as const
 

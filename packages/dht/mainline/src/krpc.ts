@@ -113,7 +113,15 @@ function readQuery(message: Dictionary, transaction: Uint8Array): Query | Malfor
   if (id === undefined) return malformed('id is not 20 bytes')
   const readOnly = message.get('ro') === 1
   const v = message.get('v')
-  return { kind: 'query', transaction, method, id, args, readOnly, version: isBytes(v) ? v : undefined }
+  return {
+    kind: 'query',
+    transaction,
+    method,
+    id,
+    args,
+    readOnly,
+    version: isBytes(v) ? v : undefined
+  }
 }
 
 export function readResponse(message: Dictionary, transaction: Uint8Array): Response | undefined {
@@ -138,7 +146,11 @@ export function isInteger(value: Bencoded | undefined): value is number | bigint
 }
 
 /** The entry, if it is a string of exactly `length` bytes. */
-export function bytesOf(dictionary: Dictionary, key: string, length: number): Uint8Array | undefined {
+export function bytesOf(
+  dictionary: Dictionary,
+  key: string,
+  length: number
+): Uint8Array | undefined {
   const value = dictionary.get(key)
   return isBytes(value) && value.length === length ? value : undefined
 }

@@ -36,8 +36,17 @@ export interface SearchOptions {
   done(): void
 }
 
-export function search({ target, family, contacts, entries, ask, done, ...options }: SearchOptions): void {
-  const { maxQueries = SEARCH_NODES, mayName = (_, { ip, port }) => port > 0 && isUnicast(ip) } = options
+export function search({
+  target,
+  family,
+  contacts,
+  entries,
+  ask,
+  done,
+  ...options
+}: SearchOptions): void {
+  const { maxQueries = SEARCH_NODES, mayName = (_, { ip, port }) => port > 0 && isUnicast(ip) } =
+    options
   const seen = new Set<string>()
   const candidates: Candidate[] = []
   let inFlight = 0
@@ -118,5 +127,7 @@ export function nodesIn({ values }: Pick<Response, 'values'>, family: Family): C
 /** The peers in an answer to `get_peers`. Their addresses may be invalid. */
 export function peersIn({ values }: Pick<Response, 'values'>, family: Family): Endpoint[] {
   const listed = [values.get('values')].flat().filter(isBytes)
-  return listed.flatMap((one) => (one.length === COMPACT_BYTES[family] ? readCompact(one, 0, family) : []))
+  return listed.flatMap((one) =>
+    one.length === COMPACT_BYTES[family] ? readCompact(one, 0, family) : []
+  )
 }

@@ -119,7 +119,8 @@ export class RoutingTable {
 
   /** The secure nodes nearest to the target, nearest first. If they are too few, the nearest other ones follow. Bad nodes are left out. */
   nearest(target: Uint8Array, max = BUCKET_NODES, accepts = (_node: Contact) => true): KnownNode[] {
-    const usable = ({ entries }: Bucket) => entries.filter((entry) => !isBad(entry) && accepts(entry))
+    const usable = ({ entries }: Bucket) =>
+      entries.filter((entry) => !isBad(entry) && accepts(entry))
     const start = this.#indexOf(target)
     // The bucket of the target and all later ones have the nearest nodes. Earlier buckets are farther away, the first one the farthest.
     const near = sortByDistance(this.#buckets.slice(start).flatMap(usable), target)

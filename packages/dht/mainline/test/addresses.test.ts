@@ -28,7 +28,10 @@ test('addresses and ports are 6 bytes with IPv4, 18 with IPv6, and come back as 
     '1:0:3::8',
     'ff02::'
   ])
-    assert.deepEqual(readCompact(compactOf({ ip, port: 80 }), 0, ip.includes(':') ? 6 : 4), { ip, port: 80 })
+    assert.deepEqual(readCompact(compactOf({ ip, port: 80 }), 0, ip.includes(':') ? 6 : 4), {
+      ip,
+      port: 80
+    })
 })
 
 test('addresses of sockets become canonical: without a zone, and mapped ones as IPv4', () => {
@@ -51,7 +54,15 @@ test('local addresses are loopback, private and link-local ones', () => {
     'fd00::1'
   ])
     assert.ok(isLocal(ip), ip)
-  for (const ip of ['8.8.8.8', '172.32.0.1', '192.169.0.1', '100.64.0.1', '2001:db8::1', '::', '0.0.0.0'])
+  for (const ip of [
+    '8.8.8.8',
+    '172.32.0.1',
+    '192.169.0.1',
+    '100.64.0.1',
+    '2001:db8::1',
+    '::',
+    '0.0.0.0'
+  ])
     assert.ok(!isLocal(ip), ip)
 })
 
@@ -64,7 +75,8 @@ test('addresses have their scopes at the edges of the private ranges', () => {
       '11.0.0.1 172.15.0.1 172.32.0.1 173.16.0.1 192.169.0.1 193.168.0.1 169.253.0.1 170.254.0.1 100.63.0.1 100.128.0.1 101.64.0.1 2001:db8::1 2080::1 2400::1 64:ff9b::1 fe00::1'
   }
   for (const [name, scope] of Object.entries(SCOPES))
-    for (const ip of addresses[name as keyof typeof SCOPES].split(' ')) assert.equal(scopeOf(ip), scope, ip)
+    for (const ip of addresses[name as keyof typeof SCOPES].split(' '))
+      assert.equal(scopeOf(ip), scope, ip)
 })
 
 test('multicast, unspecified and mapped addresses are not unicast addresses', () => {

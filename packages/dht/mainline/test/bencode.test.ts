@@ -8,7 +8,11 @@ const bytes = (text: string) => Buffer.from(text, 'latin1')
 const read = (text: string) => decode(bytes(text))
 
 function assertRefused(text: string, code: string): void {
-  assert.throws(() => read(text), { name: 'MainlineError', code }, JSON.stringify(text.slice(0, 60)))
+  assert.throws(
+    () => read(text),
+    { name: 'MainlineError', code },
+    JSON.stringify(text.slice(0, 60))
+  )
 }
 
 test('reads integers, strings, lists and dictionaries', () => {
@@ -27,7 +31,10 @@ test('reads integers, strings, lists and dictionaries', () => {
 })
 
 test('keys such as __proto__ are plain data', () => {
-  const value = read('d9:__proto__d8:pollutedi1ee11:constructor1:xe') as ReadonlyMap<string, Bencoded>
+  const value = read('d9:__proto__d8:pollutedi1ee11:constructor1:xe') as ReadonlyMap<
+    string,
+    Bencoded
+  >
   assert.ok(value.get('__proto__') instanceof Map)
   assert.equal((Object.prototype as { polluted?: unknown }).polluted, undefined)
 })

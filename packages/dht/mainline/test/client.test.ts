@@ -47,7 +47,10 @@ test('nodes that have chosen their ids come last, and one address has one place'
   for (let at = 1; at < 3; at++)
     world.addNode(ip, makeNodeId(ip, Buffer.from(id).fill(at, 10, 11)), 7_000 + at)
   const ips = (await world.until(world.client().lookUp(HASH, ignore))).map(({ ip }) => ip)
-  assert.deepEqual([new Set(ips).size, ips.slice(0, 7).filter((one) => one.startsWith('40.'))], [8, []])
+  assert.deepEqual(
+    [new Set(ips).size, ips.slice(0, 7).filter((one) => one.startsWith('40.'))],
+    [8, []]
+  )
 })
 
 test('a public node leads into no private network', async () => {
@@ -67,19 +70,30 @@ test('a public node leads into no private network', async () => {
 test('many lookups keep to 20 queries a second after 50, and to 2 for one node after 10', async () => {
   const world = new World(200)
   const client = world.client()
-  await world.until(Promise.all(Array.from({ length: 60 }, (_, at) => client.lookUp(sha1(`${at}`), ignore))))
+  await world.until(
+    Promise.all(Array.from({ length: 60 }, (_, at) => client.lookUp(sha1(`${at}`), ignore)))
+  )
   const isWithin = (sent: typeof world.sent, burst: number, rate: number) =>
     sent.every((first, from) =>
-      sent.every(({ at }, to) => to - from < burst + ((at - first.at) * rate) / SECOND + 1e-6 || to < from)
+      sent.every(
+        ({ at }, to) => to - from < burst + ((at - first.at) * rate) / SECOND + 1e-6 || to < from
+      )
     )
   assert.ok(world.sent.length > 500 && isWithin(world.sent, 50, 20))
-  for (const sent of Map.groupBy(world.sent, ({ to }) => to.ip).values()) assert.ok(isWithin(sent, 10, 2))
+  for (const sent of Map.groupBy(world.sent, ({ to }) => to.ip).values())
+    assert.ok(isWithin(sent, 10, 2))
 })
 
 test('an announcement is renewed before it expires, moves to new nodes, and spares the bootstrap node', async () => {
   const world = new World(200)
   const stopping = new AbortController()
-  const options = { client: world.client(), clock: world.clock, infoHash: HASH, port: 6_000, onRound() {} }
+  const options = {
+    client: world.client(),
+    clock: world.clock,
+    infoHash: HASH,
+    port: 6_000,
+    onRound() {}
+  }
   const running = new Announcement({ ...options, signal: stopping.signal }).run()
   await world.pass(10 * MINUTE)
   for (const node of nearestOf(world).slice(0, 3)) node.isDead = true

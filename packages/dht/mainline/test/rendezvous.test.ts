@@ -25,7 +25,10 @@ test('among dead nodes and with loss, a latecomer usually meets a peer within 15
     const ben = world.peer('ben', BEN)
     return world.pass(2 * MINUTE, () => ann.reaches('ben') && ben.reaches('ann'))
   })
-  assert.ok(times.filter((ms) => ms <= 15 * SECOND).length >= 18 && Math.max(...times) < MINUTE, `${times}`)
+  assert.ok(
+    times.filter((ms) => ms <= 15 * SECOND).length >= 18 && Math.max(...times) < MINUTE,
+    `${times}`
+  )
 })
 
 test('a path stays open, at a small cost, and a peer that leaves ends all timers', async () => {
@@ -34,7 +37,10 @@ test('a path stays open, at a small cost, and a peer that leaves ends all timers
   world.sent.length = 0
   await world.pass(10 * MINUTE, () => !ann.reaches('ben'))
   const queries = world.sent.filter(({ from, query }) => from.ip === ANN && query).length
-  assert.deepEqual([ann.reaches('ben'), queries < 300, knocksAt(world, BEN).length < 90], [true, true, true])
+  assert.deepEqual(
+    [ann.reaches('ben'), queries < 300, knocksAt(world, BEN).length < 90],
+    [true, true, true]
+  )
   assert.deepEqual([ann.rendezvous.state, ann.warnings], ['searched', []])
   for (const peer of [ann, ben]) peer.leave()
   await world.pass(100)
@@ -97,7 +103,11 @@ test('a forged entry gets 8 small packets in a minute and 14 in an hour, and a l
   assert.ok(knocksAt(world, '50.0.0.1').length <= 8)
   await world.pass(59 * MINUTE)
   const knocks = knocksAt(world, '50.0.0.1')
-  assert.ok(knocks.length >= 12 && knocks.length <= 14 && knocks.every(({ packet }) => packet.length === 103))
+  assert.ok(
+    knocks.length >= 12 &&
+      knocks.length <= 14 &&
+      knocks.every(({ packet }) => packet.length === 103)
+  )
   assert.deepEqual(
     [knocksAt(world, '51.0.0.1'), knocksAt(world, ANN), ann.warnings, ann.rendezvous.state],
     [[], [], [], 'searched']
@@ -111,7 +121,10 @@ test('a flood of entries is limited in number and in rate', async () => {
   await world.pass(MINUTE)
   const knocks = knocksAt(world, '50.0.0.1')
   const ports = new Set(knocks.map(({ to }) => to.port)).size
-  assert.ok(knocks.length <= 100 + 60 * 20 && ports > 200 && ports <= 256, `${knocks.length} to ${ports}`)
+  assert.ok(
+    knocks.length <= 100 + 60 * 20 && ports > 200 && ports <= 256,
+    `${knocks.length} to ${ports}`
+  )
 })
 
 test('who knows only the hash gets no answer, and a replayed knock gets one answer and no path', async () => {
@@ -164,13 +177,19 @@ test('a packet survives sealing, and no other bytes pass for one', () => {
     accepts: fc.boolean(),
     ...{ cookie, echo: cookie, stream, peerStream: stream }
   })
-  const holds = fc.property(packets, fc.nat(102), fc.uint8Array({ maxLength: 120 }), (packet, at, noise) => {
-    const sealed = seal(packet, KEY)
-    assert.deepEqual(unseal(sealed, KEY), { ...packet })
-    assert.equal(unseal(seal({ ...packet, id: '\n'.repeat(52) }, KEY), KEY), undefined)
-    sealed[at]! ^= 1
-    for (const bytes of [sealed, sealed.subarray(0, at), noise]) assert.equal(unseal(bytes, KEY), undefined)
-  })
+  const holds = fc.property(
+    packets,
+    fc.nat(102),
+    fc.uint8Array({ maxLength: 120 }),
+    (packet, at, noise) => {
+      const sealed = seal(packet, KEY)
+      assert.deepEqual(unseal(sealed, KEY), { ...packet })
+      assert.equal(unseal(seal({ ...packet, id: '\n'.repeat(52) }, KEY), KEY), undefined)
+      sealed[at]! ^= 1
+      for (const bytes of [sealed, sealed.subarray(0, at), noise])
+        assert.equal(unseal(bytes, KEY), undefined)
+    }
+  )
   fc.assert(holds, { seed: 1 })
 })
 

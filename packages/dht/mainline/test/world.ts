@@ -37,7 +37,8 @@ export class World {
   tamper = (answer: { ip?: Buffer; r: { token?: unknown } }): Encodable => answer as Encodable
   readonly nodes: Node[]
   /** All packets of peers. */
-  readonly sent: { at: number; from: Endpoint; to: Endpoint; packet: Uint8Array; query?: Query }[] = []
+  readonly sent: { at: number; from: Endpoint; to: Endpoint; packet: Uint8Array; query?: Query }[] =
+    []
   readonly #receivers = new Map<string, (packet: Uint8Array, from: Endpoint) => void>()
   readonly #timers = new Set<{ at: number; then: () => void }>()
   readonly #prng
@@ -69,7 +70,10 @@ export class World {
 
   addNode(ip: string, id: Buffer, port = 6_881): Node {
     const node = { ip, port, id, isDead: false, stored: new Map() }
-    this.#receivers.set(showEndpoint(node), (packet, from) => node.isDead || this.#answer(node, packet, from))
+    this.#receivers.set(
+      showEndpoint(node),
+      (packet, from) => node.isDead || this.#answer(node, packet, from)
+    )
     this.nodes?.push(node)
     return node
   }
@@ -134,12 +138,21 @@ export class World {
 
   #shared() {
     const { clock } = this
-    return { clock, bootstrap: new Bootstrap([showEndpoint(this.nodes[0]!)], clock), pace: new Pace(clock) }
+    return {
+      clock,
+      bootstrap: new Bootstrap([showEndpoint(this.nodes[0]!)], clock),
+      pace: new Pace(clock)
+    }
   }
 
   client(ip = '30.0.0.1'): Client {
     const { send } = this.socket(ip, (packet, from) => client.receive(packet, from))
-    const client = new Client({ ...this.#shared(), family: 4, send, signal: new AbortController().signal })
+    const client = new Client({
+      ...this.#shared(),
+      family: 4,
+      send,
+      signal: new AbortController().signal
+    })
     return client
   }
 
@@ -149,7 +162,14 @@ export class World {
     const warnings: string[] = []
     const rendezvous: Rendezvous = new Rendezvous({
       ...this.#shared(),
-      ...{ self: idOf(name), accepts: true, infoHash: HASH, key, send: socket.send, signal: leaving.signal },
+      ...{
+        self: idOf(name),
+        accepts: true,
+        infoHash: HASH,
+        key,
+        send: socket.send,
+        signal: leaving.signal
+      },
       knocks: new TokenBucket({ size: 100, gain: 20, everyMs: 1_000 }),
       onWarning: (error) => warnings.push(`${Object(error).code}: ${error.message}`),
       onPath() {},
@@ -158,7 +178,9 @@ export class World {
     })
     const running = rendezvous.run()
     const reaches = (other: string, at?: string): boolean =>
-      rendezvous.paths.working.some((path) => path.id === idOf(other) && path.ip === (at ?? path.ip))
+      rendezvous.paths.working.some(
+        (path) => path.id === idOf(other) && path.ip === (at ?? path.ip)
+      )
     return { rendezvous, socket, warnings, running, reaches, leave: () => leaving.abort() }
   }
 
@@ -179,7 +201,8 @@ export class World {
         node,
         from
       )
-    if (this.enforcesIds && !isIdOf(query.id, from.ip)) return reply({ e: [203, 'invalid node ID'], y: 'e' })
+    if (this.enforcesIds && !isIdOf(query.id, from.ip))
+      return reply({ e: [203, 'invalid node ID'], y: 'e' })
     const infoHash = bytesOf(query.args, 'info_hash', 20)!
     const stored = node.stored.getOrInsert(hexOf(infoHash), new Map())
     const token = sha1(`${node.ip} ${from.ip}`).subarray(0, 4)
@@ -197,7 +220,9 @@ export class World {
     const byDistance = (target: Uint8Array) =>
       this.nodes.toSorted((a, b) => compareDistance(target, a.id, b.id))
     const known = new Set(
-      byDistance(node.id).filter((_, rank) => rank < 16 || (rank + node.id[19]!) % (rank >> 3) === 0)
+      byDistance(node.id).filter(
+        (_, rank) => rank < 16 || (rank + node.id[19]!) % (rank >> 3) === 0
+      )
     )
     const near = byDistance(infoHash)
       .filter((one) => one !== node && known.has(one))
@@ -206,7 +231,8 @@ export class World {
     const values = [...stored.values()]
       .filter(({ at }) => this.now - at < STORED_MS)
       .map(({ peer }) => compactOf(peer))
-    const page = values.length <= 100 ? values : values.filter(() => this.#prng.chance(100 / values.length))
+    const page =
+      values.length <= 100 ? values : values.filter(() => this.#prng.chance(100 / values.length))
     reply({ r: { id: node.id, nodes, token, values: page }, y: 'r' })
   }
 }

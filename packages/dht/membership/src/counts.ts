@@ -3,7 +3,8 @@
 import type { Counts } from '@halley/model'
 
 export const LIVENESS_COUNTS = {
-  suspicions: 'times that a peer was considered down, because it did not answer or its connection broke',
+  suspicions:
+    'times that a peer was considered down, because it did not answer or its connection broke',
   recoveries:
     'times that a message came from a peer that was down. If suspicions and recoveries both keep growing, a connection is flapping',
   probes: 'messages sent to see whether a peer is still down',

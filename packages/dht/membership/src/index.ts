@@ -2,10 +2,22 @@
 // cores it is a deterministic state machine without I/O.
 export { COORDINATE_COUNTS, GOSSIP_COUNTS, LIVENESS_COUNTS } from './counts.ts'
 export { MEMBERSHIP_DEFAULTS, type MembershipOptions } from './options.ts'
-export { BUCKET_SIZE, compareDistance, nearestTo, sharedPrefixBits, targetOf } from './overlay/distance.ts'
+export {
+  BUCKET_SIZE,
+  compareDistance,
+  nearestTo,
+  sharedPrefixBits,
+  targetOf
+} from './overlay/distance.ts'
 export { LATE_AFTER, Lookup, PATHS, Wariness } from './overlay/lookup.ts'
 export { BUCKET_CONTACTS, type ClosestOptions, EXACT, Overlay } from './overlay/overlay.ts'
-export { ALWAYS_HOME, isVisitorBy, OwnRole, type RoleClaim, type RoleOptions } from './overlay/roles.ts'
+export {
+  ALWAYS_HOME,
+  isVisitorBy,
+  OwnRole,
+  type RoleClaim,
+  type RoleOptions
+} from './overlay/roles.ts'
 export { type KnownPeer, Roster } from './overlay/roster.ts'
 export { type Role, Standing, type StandingEffect } from './overlay/standing.ts'
 export { Coordinates } from './peers/coordinates.ts'

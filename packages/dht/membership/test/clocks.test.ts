@@ -99,11 +99,13 @@ describe('the clocks of peers', () => {
     const asked: string[] = []
     const clocks = new PeerClocks((peer) => asked.push(peer))
     clocks.check(NOW, WALL)
-    const verdicts = Object.entries({ B: 71_000, C: 65_000, D: 15_000, E: 15_000 }).map(([peer, by]) => {
-      clocks.connected(peer, NOW)
-      if (asked.includes(peer)) clocks.heard(peer, showing(WALL + by))
-      return clocks.aheadBy(NOW, WALL)
-    })
+    const verdicts = Object.entries({ B: 71_000, C: 65_000, D: 15_000, E: 15_000 }).map(
+      ([peer, by]) => {
+        clocks.connected(peer, NOW)
+        if (asked.includes(peer)) clocks.heard(peer, showing(WALL + by))
+        return clocks.aheadBy(NOW, WALL)
+      }
+    )
     assert.deepEqual(verdicts, [0, 65_000, 65_000, 0])
     assert.deepEqual(asked, ['B', 'C', 'D', 'E'])
   })
@@ -128,7 +130,10 @@ describe('the clocks of peers', () => {
       for (const peer of ['B', 'C']) clocks.heard(peer, showing(WALL))
       clocks.check(NOW, WALL)
       clocks.check(NOW, WALL + HOUR)
-      assert.deepEqual([asked.toSorted(), clocks.suspectedAheadBy(NOW, WALL + HOUR)], [['B', 'C'], -HOUR])
+      assert.deepEqual(
+        [asked.toSorted(), clocks.suspectedAheadBy(NOW, WALL + HOUR)],
+        [['B', 'C'], -HOUR]
+      )
       if (peersWall !== undefined) for (const peer of asked) clocks.heard(peer, showing(peersWall))
       const laterMs = peersWall === undefined ? 600_000 : 0
       assert.equal(clocks.suspectedAheadBy(NOW + laterMs, WALL + HOUR + laterMs), after)
@@ -139,7 +144,10 @@ describe('the clocks of peers', () => {
     for (const peer of ['B', 'C']) clocks.heard(peer, showing(WALL))
     for (const peer of ['B', 'C']) clocks.lost(peer)
     const at = (ms: number, byMs: number) => clocks.suspectedAheadBy(NOW + ms, WALL + ms + byMs)
-    assert.deepEqual([at(HOUR, 0), at(2 * HOUR, HOUR), at(2 * HOUR + 599_000, HOUR)], [0, -HOUR, -HOUR])
+    assert.deepEqual(
+      [at(HOUR, 0), at(2 * HOUR, HOUR), at(2 * HOUR + 599_000, HOUR)],
+      [0, -HOUR, -HOUR]
+    )
     assert.equal(at(2 * HOUR + 600_000, HOUR), 0)
   })
 
@@ -150,7 +158,10 @@ describe('the clocks of peers', () => {
       clocks.connected('B', NOW)
       assert.ok(clocks.isUnchecked(NOW))
       clocks.heard('B', showing(WALL - HOUR))
-      assert.deepEqual([clocks.isUnchecked(NOW), clocks.suspectedAheadBy(NOW, WALL)], [false, -HOUR])
+      assert.deepEqual(
+        [clocks.isUnchecked(NOW), clocks.suspectedAheadBy(NOW, WALL)],
+        [false, -HOUR]
+      )
       return clocks
     }
     assert.equal(started().suspectedAheadBy(NOW + 60_000, WALL + 60_000), 0)

@@ -25,7 +25,11 @@ class Village {
   constructor(size: number, seed: string) {
     this.#prng = createPrng(seed)
     const drawn = (max: number): number => max * this.#prng.next()
-    this.places = Array.from({ length: size }, () => ({ x: drawn(200), y: drawn(200), lineMs: drawn(20) }))
+    this.places = Array.from({ length: size }, () => ({
+      x: drawn(200),
+      y: drawn(200),
+      lineMs: drawn(20)
+    }))
     this.nodes = this.places.map((_, at) => new Coordinates(createPrng(`${seed} ${at}`)))
   }
 
@@ -105,7 +109,10 @@ describe('coordinates: honest nodes', () => {
     const place: Place = { x: 20, y: 150, lineMs: 5 }
     for (let sample = 0; sample < 40; sample++) {
       const to = (sample * 7) % 40
-      newcomer.sample((village.nodes[to] as Coordinates).own, roundTrip(place, village.places[to] as Place))
+      newcomer.sample(
+        (village.nodes[to] as Coordinates).own,
+        roundTrip(place, village.places[to] as Place)
+      )
     }
     const errors = village.nodes.map(({ own }, at) => {
       const truth = roundTrip(place, village.places[at] as Place)
@@ -177,7 +184,9 @@ describe('coordinates: trouble', () => {
     for (const node of village.nodes) {
       const before = node.own
       node.sample(FAR, 0)
-      const moved = Math.hypot(...before.vector.map((place, at) => place - (node.own.vector[at] as number)))
+      const moved = Math.hypot(
+        ...before.vector.map((place, at) => place - (node.own.vector[at] as number))
+      )
       assert.ok(moved < 10, `${moved} ms`)
     }
   })

@@ -75,10 +75,16 @@ describe('gossip: spreading', () => {
     made.start('a')
     const stranger = new Town({ partitions: 32 })
     stranger.start('b', { seeds: ['a'] })
-    made.core('a').receive('b', { type: 'gossip', id: 1, partitions: 32, digest: new Uint8Array(512) }, 0)
     made
       .core('a')
-      .receive('b', { type: 'members', id: 1, partitions: 32, members: stranger.core('b').members }, 0)
+      .receive('b', { type: 'gossip', id: 1, partitions: 32, digest: new Uint8Array(512) }, 0)
+    made
+      .core('a')
+      .receive(
+        'b',
+        { type: 'members', id: 1, partitions: 32, members: stranger.core('b').members },
+        0
+      )
     assert.equal(made.core('a').members.length, 1)
   })
 
@@ -88,7 +94,11 @@ describe('gossip: spreading', () => {
     const members = [{ id: 'x', status: 'joined' as const, stamp: 9, weight: 1, addresses: [] }]
     made
       .core('a')
-      .receive('b', { type: 'gossiped', id: 1, partitions: 64, digest: new Uint8Array(512), members }, 0)
+      .receive(
+        'b',
+        { type: 'gossiped', id: 1, partitions: 64, digest: new Uint8Array(512), members },
+        0
+      )
     assert.equal(made.core('a').members.length, 1)
   })
 })
@@ -119,7 +129,8 @@ describe('gossip: rings that were formed apart', () => {
     const made = new Town(options)
     // Two seeds start apart, and others join each; all are told of both seeds.
     made.part(['s0', 'a1', 'a2', 'a3'], ['s1', 'b1', 'b2', 'b3'])
-    for (const id of ['s0', 'a1', 'a2', 'a3', 's1', 'b1', 'b2', 'b3']) made.start(id, { seeds: ['s0', 's1'] })
+    for (const id of ['s0', 'a1', 'a2', 'a3', 's1', 'b1', 'b2', 'b3'])
+      made.start(id, { seeds: ['s0', 's1'] })
     made.part(['s0', 'a1', 'a2', 'a3'])
     made.pass(20_000)
     assert.equal(made.agrees, false)

@@ -54,7 +54,11 @@ describe('roster', () => {
     roster.lost('b', 0)
     roster.dialFailed('b', 0)
     roster.reached('b', AT, 900)
-    assert.equal(roster.dialFailed('b', 1_000), false, 'a failed dial to a connected node means nothing')
+    assert.equal(
+      roster.dialFailed('b', 1_000),
+      false,
+      'a failed dial to a connected node means nothing'
+    )
     roster.lost('b', 1_000)
     assert.equal(roster.dialFailed('b', 1_500), false)
     assert.equal(roster.dialFailed('b', 2_499), false)

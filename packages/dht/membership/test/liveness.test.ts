@@ -7,16 +7,25 @@ import { Liveness, type LivenessOptions } from '../src/peers/liveness.ts'
 
 const OPTIONS = { probeAfterMs: 100, probeAtMostMs: 800, forgetAfterMs: 5_000, downAtMost: 3 }
 
-function setUp(options: Partial<LivenessOptions> = {}): { liveness: Liveness; take: () => string[] } {
+function setUp(options: Partial<LivenessOptions> = {}): {
+  liveness: Liveness
+  take: () => string[]
+} {
   const lines: string[] = []
-  const liveness = new Liveness({ ...OPTIONS, ...options }, ({ type, peer }) => lines.push(`${type} ${peer}`))
+  const liveness = new Liveness({ ...OPTIONS, ...options }, ({ type, peer }) =>
+    lines.push(`${type} ${peer}`)
+  )
   return { liveness, take: () => lines.splice(0) }
 }
 
 /** Ticks at each deadline up to `end`; `100 probe B` for each thing said. */
 function pass(liveness: Liveness, take: () => string[], end: number): string[] {
   const said: string[] = []
-  for (let next = liveness.deadline(); next !== undefined && next.at <= end; next = liveness.deadline()) {
+  for (
+    let next = liveness.deadline();
+    next !== undefined && next.at <= end;
+    next = liveness.deadline()
+  ) {
     liveness.tick(next.at)
     said.push(...take().map((line) => `${next?.at} ${line}`))
   }
@@ -161,7 +170,11 @@ describe('liveness: bounds', () => {
 it('liveness: reports of a peer alternate and agree with isDown, and only peers that are down are probed', async () => {
   const peers = fc.constantFrom('B', 'C', 'D', 'E', 'F')
   const steps = fc.array(
-    fc.record({ does: fc.constantFrom('heard', 'suspect', 'missed', 'tick'), peer: peers, ms: fc.nat(900) }),
+    fc.record({
+      does: fc.constantFrom('heard', 'suspect', 'missed', 'tick'),
+      peer: peers,
+      ms: fc.nat(900)
+    }),
     {
       maxLength: 80
     }

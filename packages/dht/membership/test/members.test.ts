@@ -65,7 +65,8 @@ describe('members: merging', () => {
     await fc.assert(
       fc.property(RECORD, RECORD, RECORD, (a, b, c) => {
         assert.equal(Math.sign(compareMembers(a, b)) + Math.sign(compareMembers(b, a)), 0)
-        if (compareMembers(a, b) <= 0 && compareMembers(b, c) <= 0) assert.ok(compareMembers(a, c) <= 0)
+        if (compareMembers(a, b) <= 0 && compareMembers(b, c) <= 0)
+          assert.ok(compareMembers(a, c) <= 0)
       }),
       { seed: 13, numRuns: 300 }
     )

@@ -15,7 +15,9 @@ function town(...ids: NodeId[]): Town {
 
 /** `A1 B2†`: all that a node knows. */
 function known(made: Town, id: NodeId): string {
-  const words = made.core(id).members.map((one) => `${one.id}${one.stamp}${one.status === 'left' ? '†' : ''}`)
+  const words = made
+    .core(id)
+    .members.map((one) => `${one.id}${one.stamp}${one.status === 'left' ? '†' : ''}`)
   return words.sort().join(' ')
 }
 
@@ -45,7 +47,11 @@ describe('membership: joining', () => {
     assert.deepEqual(made.said('A'), ['moved', 'B is at /at/B', 'moved'])
     made.crash('A')
     made.start('A')
-    assert.deepEqual(made.said('A'), ['B is at /at/B', 'moved'], 'also after a restart, from the disk')
+    assert.deepEqual(
+      made.said('A'),
+      ['B is at /at/B', 'moved'],
+      'also after a restart, from the disk'
+    )
   })
 
   it('a node neither sends nor answers gossip before its own record is durable', () => {

@@ -57,7 +57,9 @@ class Network {
         if (ms > timeoutMs) return this.#after(timeoutMs, () => done(undefined))
         this.#after(ms, () => {
           const { position } = targetOf(key)
-          const named = this.odd.has(id) ? this.odd.get(id)!(position) : this.#nearest(id, position, self)
+          const named = this.odd.has(id)
+            ? this.odd.get(id)!(position)
+            : this.#nearest(id, position, self)
           if (named === undefined || !this.nodes.has(id))
             return this.#after(timeoutMs - ms, () => done(undefined))
           this.#meet(self, id)
@@ -146,7 +148,10 @@ describe('among 400 nodes', () => {
   it('a join meets the k nearest nodes, and a few in each farther bucket; its checks ask one node on each path', () => {
     const { roster, asked } = network.add('newcomer')
     network.pass(900)
-    assert.deepEqual(roster.nearest(positionOf('newcomer'), K + 1), network.truth('newcomer', K + 1))
+    assert.deepEqual(
+      roster.nearest(positionOf('newcomer'), K + 1),
+      network.truth('newcomer', K + 1)
+    )
     for (const bucket of [0, 1, 2, 3])
       assert.ok([...roster.all()].filter((peer) => peer.bucket === bucket).length >= 2)
     assert.ok(roster.size <= K + 12, `${roster.size} nodes`)
@@ -168,7 +173,11 @@ describe('among 400 nodes', () => {
     for (const key of keys(600)) network.closest('node 200', key)
     network.pass(1_000)
     for (const key of keys(100, 'other'))
-      assert.deepEqual(network.closest('node 200', key), { list: network.truth(key), asked: [], ms: 0 })
+      assert.deepEqual(network.closest('node 200', key), {
+        list: network.truth(key),
+        asked: [],
+        ms: 0
+      })
     network.pass(1.5 * OPTIONS.refreshMs)
     const { ms, asked } = network.closest('node 200', 'other 0')
     assert.deepEqual([ms, asked.length], [0, PATHS])
@@ -197,7 +206,8 @@ describe('among 400 nodes', () => {
     const liars = keys(400, 'node').filter((_, at) => at % 2 === 1)
     const askers = Array.from({ length: 30 }, (_, at) => `node ${300 + 2 * at}`)
     before(() => {
-      for (const id of liars) network.odd.set(id, (position) => nearestTo(position, liars, positionOf, K))
+      for (const id of liars)
+        network.odd.set(id, (position) => nearestTo(position, liars, positionOf, K))
       for (const [id, { overlay }] of network.nodes) if (!askers.includes(id)) overlay.stop()
     })
     const isCaptured = (node: string, key: string): boolean => {
@@ -229,7 +239,9 @@ it('a hundred nodes that join in one second all find their neighbours', () => {
   network.pass(10_000)
   for (const [id, { roster }] of network.nodes)
     assert.deepEqual(roster.nearest(positionOf(id), 10), network.truth(id))
-  assert.ok(Math.max(...[...network.nodes.values()].slice(1).map(({ asked }) => asked.length)) < 100)
+  assert.ok(
+    Math.max(...[...network.nodes.values()].slice(1).map(({ asked }) => asked.length)) < 100
+  )
 })
 
 it('in a network smaller than a bucket every node knows all others, and needs no lookup', () => {
@@ -305,7 +317,12 @@ it('a node that omits its neighbours is a liar only if it does so again', () => 
   // Ids are distances. Every node knows all others, except node 1.
   const all = Array.from({ length: K + 1 }, (_, at) => at + 1)
   const hasMetLiars = (answers: number[][]): boolean => {
-    const init = { seeds: all, self: -1, distanceOf: (id: number) => id, acquaintanceOf: () => undefined }
+    const init = {
+      seeds: all,
+      self: -1,
+      distanceOf: (id: number) => id,
+      acquaintanceOf: () => undefined
+    }
     const lookup = new Lookup({ ...init, width: K, paths: PATHS, k: K, farProbes: 0 })
     while (!lookup.isOver)
       for (const id of lookup.next()) lookup.answered(id, id === 1 ? answers.shift()! : all, true)
@@ -323,7 +340,8 @@ it('a lookup gets past liars of one address range, although they have captured a
   const init = { seeds, self: -1, distanceOf: (id: number) => id, acquaintanceOf: () => undefined }
   const lookup = new Lookup({ ...init, width: 3, paths: PATHS, k: K, farProbes: 0 })
   for (let toAsk = lookup.next(); toAsk.length > 0; toAsk = lookup.next())
-    for (const id of toAsk) lookup.answered(id, id <= K ? liars : [21], true, id <= K ? 'one range' : id)
+    for (const id of toAsk)
+      lookup.answered(id, id <= K ? liars : [21], true, id <= K ? 'one range' : id)
   assert.ok(lookup.isOver && lookup.respondents.includes(21))
 })
 
@@ -385,7 +403,8 @@ describe('bad peers', () => {
     const prng = createPrng('plain')
     for (const id of keys(150, 'node').slice(1)) if (prng.chance(0.3)) network.plain.add(id)
     network.add('guest', { stores: false })
-    for (const key of keys(5)) assert.deepEqual(network.closest('guest', key, 5).list, network.truth(key, 5))
+    for (const key of keys(5))
+      assert.deepEqual(network.closest('guest', key, 5).list, network.truth(key, 5))
   })
 })
 
@@ -415,7 +434,8 @@ it('a lookup of a key connects to a neighbour that the node has missed, and to n
   network.pass(100_000)
   const self = 'node 149'
   const { roster, overlay } = network.nodes.get(self)!
-  const knowers = () => [...network.nodes].flatMap(([id, node]) => (node.roster.has(self) ? id : []))
+  const knowers = () =>
+    [...network.nodes].flatMap(([id, node]) => (node.roster.has(self) ? id : []))
   const [before, size] = [knowers(), roster.size]
   for (const key of 'abcdefgh') overlay.closest(key, 3, { isFull: true }, () => {})
   network.pass(1_000)
@@ -486,7 +506,10 @@ it('a node that has lately not answered takes its place in a list, until it answ
   network.odd.set(mute, () => undefined)
   network.closest('visitor', 'key', 5, { isFull: true })
   network.pass(OPTIONS.askTimeoutMs)
-  assert.deepEqual(overlay.withSilent('key', roster.nearest(positionOf('key'), 4)), truth.slice(0, 5))
+  assert.deepEqual(
+    overlay.withSilent('key', roster.nearest(positionOf('key'), 4)),
+    truth.slice(0, 5)
+  )
   assert.deepEqual(overlay.withSilent('key', truth), truth)
   network.odd.delete(mute)
   network.plain.add(mute)

@@ -47,7 +47,11 @@ describe('peers', () => {
     const [up, pong] = take()
     assert.deepEqual(up, { type: 'up', peer: 'B' })
     const coordinates = { vector: [0, 0, 0], height: 6 / 64, error: 1 }
-    assert.deepEqual(pong, { type: 'message.send', to: 'B', message: { type: 'pong', id: 7, coordinates } })
+    assert.deepEqual(pong, {
+      type: 'message.send',
+      to: 'B',
+      message: { type: 'pong', id: 7, coordinates }
+    })
     const id = TIMED_PING
     peers.receive('B', { type: 'ping', id }, 20)
     const timed = { type: 'pong', id, coordinates, wall: 5_000_000 }

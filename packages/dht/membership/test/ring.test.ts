@@ -74,7 +74,10 @@ describe('ring: preference lists', () => {
         each(Q, (partition) => {
           const list = ring.listOf(partition)
           for (let n = 1; n <= list.length; n++)
-            assert.equal(new Set(list.slice(0, n).map((id) => zoneOf.get(id))).size, Math.min(n, zones))
+            assert.equal(
+              new Set(list.slice(0, n).map((id) => zoneOf.get(id))).size,
+              Math.min(n, zones)
+            )
         })
       }),
       { seed: 23, numRuns: 40 }
@@ -90,7 +93,10 @@ describe('ring: what moves', () => {
         if (members.some(({ id }) => id === newcomer.id)) return
         const [before, after] = [ringOf(members), ringOf([...members, newcomer])]
         each(Q, (partition) => {
-          const [old, young] = [before.listOf(partition).slice(0, n), after.listOf(partition).slice(0, n)]
+          const [old, young] = [
+            before.listOf(partition).slice(0, n),
+            after.listOf(partition).slice(0, n)
+          ]
           const came = young.filter((id) => !old.includes(id))
           const went = old.filter((id) => !young.includes(id))
           assert.ok(

@@ -191,7 +191,11 @@ describe('round trips: samples', () => {
   it('a node that has none answers pings with the origin', () => {
     const { rounds, sent } = setUp()
     rounds.answer('B', 17)
-    const pong = { type: 'pong', id: 17, coordinates: { vector: [0, 0, 0], height: 6 / 64, error: 1 } }
+    const pong = {
+      type: 'pong',
+      id: 17,
+      coordinates: { vector: [0, 0, 0], height: 6 / 64, error: 1 }
+    }
     assert.deepEqual(sent, [{ to: 'B', message: pong }])
   })
 })

@@ -30,7 +30,12 @@ class Observer {
     const now = (): number => this.#now
     this.standing = new Standing({
       self: 'S',
-      options: { quorum: DEFAULT_QUORUM, probationMs: TRANSITION_MS, isOpenNetwork: true, ...options },
+      options: {
+        quorum: DEFAULT_QUORUM,
+        probationMs: TRANSITION_MS,
+        isOpenNetwork: true,
+        ...options
+      },
       tenures: new Tenures({ self: 'S', options: { graceMs: 0 }, now, wall: now }),
       isFresh,
       isDown: (node) => this.down.includes(node),
@@ -90,7 +95,8 @@ class Observer {
 }
 
 const among = (homes: string, ms = 0, unmet = 0): Observer => new Observer().sees(homes, ms, unmet)
-const onProbation = (homes: string, unmet = 0): Observer => among(homes, 0, unmet).declares('S', false)
+const onProbation = (homes: string, unmet = 0): Observer =>
+  among(homes, 0, unmet).declares('S', false)
 
 test('an open network is established once N homes have been up for two minutes, or if a newcomer was told so', () => {
   for (const node of [among('SAB', 120_000), onProbation('A')])
@@ -150,7 +156,10 @@ test('a visitor never stores, and looks for homes often only while they are few'
     new Observer({ isVisitor: true }).declares('S', false).sees(homes, ms)
   assert.equal(visitor('A', 2 * TRANSITION_MS).standing.role, 'visitor')
   assert.equal(visitor('ABC', EXPLORE_MS.usual).count('placement.explore'), 1)
-  assert.equal(visitor('A', EXPLORE_MS.usual).count('placement.explore'), SHORTAGE_MS.most / EXPLORE_MS.short)
+  assert.equal(
+    visitor('A', EXPLORE_MS.usual).count('placement.explore'),
+    SHORTAGE_MS.most / EXPLORE_MS.short
+  )
 })
 
 test('an empty node is joining while it misses W neighbours or is in a crowd, for a minute at most', () => {
@@ -231,7 +240,11 @@ test('a handover that makes progress gets more time', () => {
     node.pass(HANDOVER_MS.stalled / 2)
     node.left--
   }
-  assert.deepEqual(node.leaves(5, false, moveOne), [HANDOVER_MS.every + HANDOVER_MS.stalled, 4, false])
+  assert.deepEqual(node.leaves(5, false, moveOne), [
+    HANDOVER_MS.every + HANDOVER_MS.stalled,
+    4,
+    false
+  ])
 })
 
 test('one of N homes waits for a newcomer to succeed it, and then introduces it', () => {
@@ -264,7 +277,9 @@ test('a late node does not take a node that it has yet to meet for a former home
 
 test('a home is reported as forgotten only if it is down and the overlay has dropped it', () => {
   const isReported = (down: string): boolean =>
-    Object.assign(among('AB'), { down }).standing.neighbours([{ id: 'A', position: new Uint8Array(32) }])
+    Object.assign(among('AB'), { down }).standing.neighbours([
+      { id: 'A', position: new Uint8Array(32) }
+    ])
   assert.deepEqual([...'AB'].map(isReported), [false, true])
 })
 

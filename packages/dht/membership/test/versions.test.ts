@@ -64,7 +64,10 @@ describe('versions in a ring', () => {
 
   it('a member that was never met counts as the oldest release that may join, and so does one that was older', () => {
     assert.equal(ringOf(['a']).readByAll(), OLD.forms)
-    assert.equal(ringOf(['a'], new Map([['a', { version: 'outdated', forms: 20 }]])).readByAll(), OLD.forms)
+    assert.equal(
+      ringOf(['a'], new Map([['a', { version: 'outdated', forms: 20 }]])).readByAll(),
+      OLD.forms
+    )
   })
 
   it('a node counts from when it joins until it is removed', () => {

@@ -1,5 +1,11 @@
 // Members in a few words, and nodes that gossip in memory: real cores, exact delivery, no clock but an argument.
-import { createPrng, type Member, type Message, type NodeId, type Membership as Stored } from '@halley/model'
+import {
+  createPrng,
+  type Member,
+  type Message,
+  type NodeId,
+  type Membership as Stored
+} from '@halley/model'
 import { MEMBERSHIP_DEFAULTS, type MembershipOptions } from '../src/options.ts'
 import { Membership, type MembershipEffect, type RingStart } from '../src/ring/membership.ts'
 
@@ -55,7 +61,13 @@ export class Town {
     this.#stations.set(id, station)
     const profile = { weight: 1, addresses: [`/at/${id}`] }
     core.start(
-      { profile, seeds: [], rejoin: false, ...(disk === undefined ? {} : { membership: disk }), ...start },
+      {
+        profile,
+        seeds: [],
+        rejoin: false,
+        ...(disk === undefined ? {} : { membership: disk }),
+        ...start
+      },
       this.now
     )
     this.#deliver()

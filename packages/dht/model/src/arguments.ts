@@ -14,7 +14,9 @@ export function markUndefined<T>(args: readonly (T | undefined)[]): readonly (T 
 
 /** The inverse of `markUndefined`, with `absent` for `undefined`. */
 export function unmarkUndefined<T>(args: readonly T[], absent: T): T[] {
-  return args.map((arg) => (!isMark(arg) ? arg : arg.$undefined === true ? absent : (arg.$undefined as T)))
+  return args.map((arg) =>
+    !isMark(arg) ? arg : arg.$undefined === true ? absent : (arg.$undefined as T)
+  )
 }
 
 /**
@@ -22,7 +24,10 @@ export function unmarkUndefined<T>(args: readonly T[], absent: T): T[] {
  * other undefined ones become null.
  */
 export function withoutUndefined<T>(args: readonly (T | undefined)[]): (T | null)[] {
-  return Array.from(args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1), (arg) => arg ?? null)
+  return Array.from(
+    args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1),
+    (arg) => arg ?? null
+  )
 }
 
 type Mark = { readonly $undefined: true | Mark }

@@ -33,7 +33,11 @@ export interface Attachments {
 
 export const NO_TOTALS: Totals = { count: 0, bytes: 0 }
 
-export const NO_ATTACHMENTS: Attachments = { get: () => undefined, scan: () => [], totals: () => NO_TOTALS }
+export const NO_ATTACHMENTS: Attachments = {
+  get: () => undefined,
+  scan: () => [],
+  totals: () => NO_TOTALS
+}
 
 /** The UTF-8 bytes of a text, as a part of a name. */
 export function textKey(text: string): string {
@@ -51,7 +55,10 @@ export function under(prefix: string): Span {
   // The byte 255 has no successor, so the one before it is raised.
   let last = prefix.length - 1
   while (last > 0 && prefix[last] === '\xff') last--
-  return { after: prefix, before: prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1) }
+  return {
+    after: prefix,
+    before: prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1)
+  }
 }
 
 /** The `after` of a span that includes this name and no earlier one: `ra\xff` for `rb`. That holds for names that end in UTF-8, which has no byte 255. */
@@ -100,14 +107,18 @@ export class SortedChanges<Item extends { readonly value: Uint8Array | null }> {
   /** A scan of the stored pairs in the span, with the changes applied. */
   *over(stored: Iterable<Attachment>, { after, before, reverse }: Span): Iterable<Attachment> {
     const sorted = this.#sort()
-    const changedNames = sorted.slice(firstAbove(sorted, after, true), firstAbove(sorted, before, false))
+    const changedNames = sorted.slice(
+      firstAbove(sorted, after, true),
+      firstAbove(sorted, before, false)
+    )
     if (reverse) changedNames.reverse()
     const precedesOrEquals = (name: string | undefined, next: string): boolean =>
       name !== undefined && (reverse ? name >= next : name <= next)
     // Merge the two sorted sequences. A change hides the stored pair of the same name.
     let at = 0
     for (const pair of stored) {
-      while (precedesOrEquals(changedNames[at], pair[0])) yield* this.#pair(changedNames[at++] as string)
+      while (precedesOrEquals(changedNames[at], pair[0]))
+        yield* this.#pair(changedNames[at++] as string)
       if (changedNames[at - 1] !== pair[0]) yield pair
     }
     while (at < changedNames.length) yield* this.#pair(changedNames[at++] as string)
@@ -120,7 +131,8 @@ export class SortedChanges<Item extends { readonly value: Uint8Array | null }> {
 
   #sort(): readonly string[] {
     this.#sorted ??= [...this.#items.keys()].sort()
-    if (this.#added.length > MAX_INSERTED) this.#sorted = this.#sorted.concat(this.#added.splice(0)).sort()
+    if (this.#added.length > MAX_INSERTED)
+      this.#sorted = this.#sorted.concat(this.#added.splice(0)).sort()
     for (const name of this.#added.splice(0))
       this.#sorted.splice(firstAbove(this.#sorted, name, false), 0, name)
     return this.#sorted
@@ -149,7 +161,8 @@ export class ChangedAttachments implements Attachments {
 
   set(name: string, value: Uint8Array | null): void {
     const totals = this.#totals.get(name.charAt(0))
-    if (totals) this.#totals.set(name.charAt(0), resized(totals, name, this.get(name)?.length, value?.length))
+    if (totals)
+      this.#totals.set(name.charAt(0), resized(totals, name, this.get(name)?.length, value?.length))
     this.#changes.set(name, { value })
   }
 

@@ -12,7 +12,9 @@ import { encodeMessage } from './wire/codec.ts'
 export function mayTakeEffect(request: ClientRequest): boolean {
   if (request.op === 'get') return !(request.watching || request.source)
   return (
-    request.op === 'call' || request.op === 'delete' || (request.op === 'put' && request.over !== 'rehearse')
+    request.op === 'call' ||
+    request.op === 'delete' ||
+    (request.op === 'put' && request.over !== 'rehearse')
   )
 }
 
@@ -26,7 +28,10 @@ export function namesOfAttempt({ user = '', request }: Caller, { scope, id }: At
 }
 
 /** The name, as in `namesOfAttempt`, of the request that has to run before this one (`Attempt.after`), if there is one. */
-export function nameOfPredecessor({ user = '' }: Caller, { scope, after }: Attempt): string | undefined {
+export function nameOfPredecessor(
+  { user = '' }: Caller,
+  { scope, after }: Attempt
+): string | undefined {
   return after === undefined ? undefined : `${user}\n${scope}\n${after}`
 }
 
@@ -55,9 +60,16 @@ export function digestOfRequest(given: ClientRequest, attempt: Attempt): string 
   // An owner signs each attempt again.
   const request = 'claim' in given ? withoutClaim(given) : given
   const hasLifetime = request.op === 'put' && request.expiresAt !== undefined
-  const normalized = hasLifetime ? { ...request, expiresAt: attempt.ttlMs ?? 0 } : withoutInstance(request)
+  const normalized = hasLifetime
+    ? { ...request, expiresAt: attempt.ttlMs ?? 0 }
+    : withoutInstance(request)
   return sha256(
-    encodeMessage({ type: 'request', id: 0, request: toLegacyRequest(normalized), caller: { id: '' } })
+    encodeMessage({
+      type: 'request',
+      id: 0,
+      request: toLegacyRequest(normalized),
+      caller: { id: '' }
+    })
   )
 }
 
@@ -76,7 +88,10 @@ function withoutInstance(request: ClientRequest): ClientRequest {
 /** The failure for a request whose id a different request has used. A signed write has its id in its proof, so there the proof is invalid. */
 export function idReused({ request }: Caller): ClientResponse {
   const code = request === undefined ? 'IDEMPOTENCY_KEY_REUSED' : 'PROOF_INVALID'
-  return { ok: false, failure: { code, message: 'another request has used this id; nothing was done' } }
+  return {
+    ok: false,
+    failure: { code, message: 'another request has used this id; nothing was done' }
+  }
 }
 
 /** Whether the object's handler returned nothing, to a client that can be answered later. One sibling's reply would hide a conflict. */

@@ -23,7 +23,8 @@ export const CLASS_LIMITS = ['instructions', 'memoryBytes', 'stateBytes'] as con
 
 export type ClassLimits = { readonly [Name in (typeof CLASS_LIMITS)[number]]?: number }
 
-const LIMITS = /^\/\/ halley bundle of class \S{1,256}\n\/\/ halley limits:((?: \w{1,16}=\d{1,10}){1,3})\n/
+const LIMITS =
+  /^\/\/ halley bundle of class \S{1,256}\n\/\/ halley limits:((?: \w{1,16}=\d{1,10}){1,3})\n/
 
 /** The second line of a class's bundle, if the class lowers any limit. */
 export function limitsLine(limits: ClassLimits): string {
@@ -36,7 +37,9 @@ export function classLimitsOf(code: string): ClassLimits | undefined {
   const pairs = LIMITS.exec(code)?.[1]?.trim().split(' ')
   return (
     pairs &&
-    Object.fromEntries(pairs.map((pair) => pair.split('=')).map(([name, value]) => [name, Number(value)]))
+    Object.fromEntries(
+      pairs.map((pair) => pair.split('=')).map(([name, value]) => [name, Number(value)])
+    )
   )
 }
 

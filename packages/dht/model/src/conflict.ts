@@ -22,5 +22,8 @@ export function extended<Result extends object, More extends object>(
   result: Result,
   more: More
 ): Result & More {
-  return Object.assign(Object.defineProperties({}, Object.getOwnPropertyDescriptors(result)) as Result, more)
+  return Object.assign(
+    Object.defineProperties({}, Object.getOwnPropertyDescriptors(result)) as Result,
+    more
+  )
 }

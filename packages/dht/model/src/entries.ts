@@ -121,7 +121,15 @@ export function ownerOf(key: string): string | undefined {
 
 /** The text that an author signs. It names the key, so an entry is worthless under any other. No JWT begins like it, so it cannot pass for a signed request. */
 export function signedText(key: string, entry: Omit<SignedEntry, 'signature'>): string {
-  return JSON.stringify(['halley-entry-1', key, entry.author, entry.name, entry.seq, entry.kind, entry.body])
+  return JSON.stringify([
+    'halley-entry-1',
+    key,
+    entry.author,
+    entry.name,
+    entry.seq,
+    entry.kind,
+    entry.body
+  ])
 }
 
 /** The entries in untrusted data, without any other properties. Undefined if one is malformed. Signatures and sizes are not checked. */
@@ -137,11 +145,17 @@ export function parseEntries(key: string, data: unknown): SignedEntry[] | undefi
   return entries
 }
 
-function isWellFormed(key: string, { author, name, seq, kind, body, signature }: SignedEntry): boolean {
-  const hasTexts = [name, body, signature].every((text) => typeof text === 'string' && text.isWellFormed())
+function isWellFormed(
+  key: string,
+  { author, name, seq, kind, body, signature }: SignedEntry
+): boolean {
+  const hasTexts = [name, body, signature].every(
+    (text) => typeof text === 'string' && text.isWellFormed()
+  )
   if (!hasTexts || !isPublicKey(author) || !SIGNATURE.test(signature)) return false
   if (!Number.isSafeInteger(seq) || seq < 1 || !KINDS.includes(kind)) return false
-  if (kind === 'rules') return author === ownerOf(key) && name === '' && parseRules(body) !== undefined
+  if (kind === 'rules')
+    return author === ownerOf(key) && name === '' && parseRules(body) !== undefined
   return kind !== 'deleted' || body === ''
 }
 
@@ -150,9 +164,13 @@ export function parseRules(json: string): SignedRules | undefined {
   try {
     const rules = JSON.parse(json)
     const { writers = [], banned = [], validator = '', history = {}, ...unknown } = rules
-    const areUsers = [writers, banned].every((list) => Array.isArray(list) && list.every(isPublicKey))
+    const areUsers = [writers, banned].every(
+      (list) => Array.isArray(list) && list.every(isPublicKey)
+    )
     const isKnown = json.startsWith('{') && Object.keys(unknown).length === 0
-    return areUsers && isKnown && isHistory(history) && typeof validator === 'string' ? rules : undefined
+    return areUsers && isKnown && isHistory(history) && typeof validator === 'string'
+      ? rules
+      : undefined
   } catch {
     // Not JSON, or `null`.
     return undefined
@@ -182,7 +200,11 @@ export function isOversized({ name, body }: Pick<SignedEntry, 'name' | 'body'>):
 }
 
 /** Entries with the same slot supersede each other. */
-export function slotOf({ kind, author, name }: Pick<SignedEntry, 'kind' | 'author' | 'name'>): string {
+export function slotOf({
+  kind,
+  author,
+  name
+}: Pick<SignedEntry, 'kind' | 'author' | 'name'>): string {
   return kind === 'rules' ? 'rules' : `${author}/${name}`
 }
 
@@ -220,7 +242,11 @@ export function signedRules({ guestBytes, ...rules }: Rules): SignedRules {
 export function plainRules({ history: _, ...rules }: SignedRules): Rules {
   const comment = GUEST_BYTES.exec(rules.validator ?? '')
   if (comment === null) return rules
-  return { ...rules, validator: comment.input.slice(0, comment.index), guestBytes: Number(comment[1]) }
+  return {
+    ...rules,
+    validator: comment.input.slice(0, comment.index),
+    guestBytes: Number(comment[1])
+  }
 }
 
 const userSets = new WeakMap<readonly string[], ReadonlySet<string>>()
@@ -241,7 +267,9 @@ export function standingOf(
   if (author === key.slice(0, PUBLIC_KEY_CHARACTERS)) return 'member'
   if (lists(banned, author) || seq <= (history?.banned?.[author] ?? 0)) return 'stranger'
   if (lists(writers, author) && seq > (history?.writers?.[author] ?? 0)) return 'member'
-  return validator === undefined || name === '' || seq <= (history?.guests ?? 0) ? 'stranger' : 'guest'
+  return validator === undefined || name === '' || seq <= (history?.guests ?? 0)
+    ? 'stranger'
+    : 'guest'
 }
 
 export function bytesOfEntry({ name, body }: SignedEntry): number {
@@ -249,13 +277,21 @@ export function bytesOfEntry({ name, body }: SignedEntry): number {
 }
 
 /** The guests among the authors, those that take the most room first. @param entries one for each slot */
-export function guestsOf(key: string, rules: SignedRules, entries: readonly SignedEntry[]): Guest[] {
+export function guestsOf(
+  key: string,
+  rules: SignedRules,
+  entries: readonly SignedEntry[]
+): Guest[] {
   const guests = new Map<string, Guest>()
   for (const entry of entries) {
     if (standingOf(key, rules, entry) !== 'guest') continue
     const { author } = entry
     const before = guests.get(author) ?? { entries: 0, bytes: 0 }
-    guests.set(author, { author, entries: before.entries + 1, bytes: before.bytes + bytesOfEntry(entry) })
+    guests.set(author, {
+      author,
+      entries: before.entries + 1,
+      bytes: before.bytes + bytesOfEntry(entry)
+    })
   }
   return [...guests.values()].sort((a, b) => b.bytes - a.bytes)
 }

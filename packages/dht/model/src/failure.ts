@@ -21,7 +21,8 @@ export const FAILURES = {
       'Ask another node, or get the object without `ownCopy` when enough nodes are up. With `ownCopy`, an `onGet` cannot call other nodes. It gets no `payload` and no `wait`, because it could not count wrong guesses of a password.'
   },
   WRITE_QUORUM_UNMET: {
-    means: 'fewer than W nodes made a durable copy; the write may still become visible; details: need, got',
+    means:
+      'fewer than W nodes made a durable copy; the write may still become visible; details: need, got',
     advice:
       'Do as for READ_QUORUM_UNMET. Get the object before you repeat a write that must not happen twice.'
   },
@@ -89,7 +90,8 @@ export const FAILURES = {
     advice: 'The message says which. Read in a method of an ordered class, in a private cluster.'
   },
   INSTANCE_UNREACHABLE: {
-    means: 'an instance that the method or the query function reads has not answered; nothing was changed',
+    means:
+      'an instance that the method or the query function reads has not answered; nothing was changed',
     advice:
       'Try again. The message names the instance, and `halley health` the nodes that are down. A call waits at most 4 s for all its reads. Queued calls that need the same instance then fail at once.'
   },
@@ -112,7 +114,8 @@ export const FAILURES = {
   },
   DISCONNECTED: {
     means: 'the class has ended the connection, or its instance was deleted',
-    advice: 'The message is the one that the class has given. The client does not join again by itself.'
+    advice:
+      'The message is the one that the class has given. The client does not join again by itself.'
   },
   ROOMS_UNSUPPORTED: {
     means: 'the node was assembled without rooms',
@@ -126,7 +129,8 @@ export const FAILURES = {
       'Retry with the same `Idempotency-Key`, at any node. `halley health` names the members that are down: start them, and the group continues by itself.'
   },
   FOUNDER_UNREACHABLE: {
-    means: 'the cluster has no groups for ordered objects yet, and too few nodes are up to create them',
+    means:
+      'the cluster has no groups for ordered objects yet, and too few nodes are up to create them',
     advice:
       'Start the other nodes, and retry. If half of the nodes, or the creating node, are permanently lost, `halley recover` [creates the groups](../internals/ordered.md#group-creation). Creating them takes a majority of the members of a ring, or in the overlay of the nodes that this node has met. It stops counting one that is gone only while it reaches most of the rest. A node that has lost its database cannot know whether groups exist, so it counts only if all nodes respond, including those whose ids are in its `--bootstrap`. If all nodes have lost their databases, the cluster begins empty.'
   },
@@ -145,7 +149,8 @@ export const FAILURES = {
   },
   ROWS_EXCEEDED: {
     means: 'a handler read or wrote more rows than the limit allows',
-    advice: 'The message names the limit. Work a page at a time, and continue in another call or in a timer.'
+    advice:
+      'The message names the limit. Work a page at a time, and continue in another call or in a timer.'
   },
   ROWS_FULL: {
     means: 'the rows of an object would take more than 1 GiB; details: used, allowed (bytes)',
@@ -162,7 +167,8 @@ export const FAILURES = {
     advice: 'The message names the field. Check the arguments in the method.'
   },
   SCAN_EXCEEDED: {
-    means: 'a count with a filter would have to scan more entries than one query may; details: allowed',
+    means:
+      'a count with a filter would have to scan more entries than one query may; details: allowed',
     advice: 'Put the fields of the filter into the key of an index, and select them with `where`.'
   },
   UNIQUE_TAKEN: {
@@ -252,7 +258,8 @@ export const FAILURES = {
     advice: 'Get the object again, and decide from its current state.'
   },
   SIBLINGS_FULL: {
-    means: 'the object has too many concurrent versions, or they take too many bytes; details: used, allowed',
+    means:
+      'the object has too many concurrent versions, or they take too many bytes; details: used, allowed',
     advice:
       'Get the object, and put one value with the context of that response. If the versions have code, [send an update with that context](../build/objects/concurrent.md#conflicts), or deploy an `onMerge`. If they have an `onMerge`, the log of the object says why it fails: deploy a corrected one. To remove plain values that are siblings of code, send an update without a context.'
   },
@@ -309,13 +316,15 @@ export const FAILURES = {
     advice: 'Set the clock of the client. It may differ by as many seconds as `allowed` says.'
   },
   JWT_INVALID: {
-    means: 'the JWT is malformed or too long, or has the wrong signature, issuer or audience; details: claim',
+    means:
+      'the JWT is malformed or too long, or has the wrong signature, issuer or audience; details: claim',
     advice:
       'The message says which. Compare the JWT with the [options of the node](../build/client.md#signing-in). The signature must be RSA, ECDSA or Ed25519. `iss` must equal `--jwt-issuer` exactly, including a final `/`, and there must be a `sub`. `aud` must include a `--jwt-audience`; if there is no `aud`, or it has Keycloak’s `account`, then `azp` or `client_id` counts too. `exp` is required, and has no tolerance. `nbf` may be up to a minute ahead.'
   },
   JWT_EXPIRED: {
     means: 'the JWT has expired; details: seconds',
-    advice: 'Get a fresh one. The [client](../build/client.md#signing-in) does that if `jwt` is a function.'
+    advice:
+      'Get a fresh one. The [client](../build/client.md#signing-in) does that if `jwt` is a function.'
   },
   JWT_KEYS_UNAVAILABLE: {
     means:
@@ -330,7 +339,8 @@ export const FAILURES = {
       'Start the node with [`--jwt-keys`](../build/client.md#signing-in) and a secret. On an open network, [sign with a key pair](../build/client.md#users).'
   },
   CALLER_UNPROVEN: {
-    means: 'a node passed on a request in the name of another node, or of an object that it does not run',
+    means:
+      'a node passed on a request in the name of another node, or of an object that it does not run',
     advice: 'No client causes this. Find the node that the message names.'
   },
   TIMER_INVALID: {
@@ -338,7 +348,8 @@ export const FAILURES = {
     advice: 'Correct the handler: the message says what is allowed.'
   },
   STATE_NOT_REPLICAS: {
-    means: "`onTimer` of a timer with `on: 'replica'` changed the object; it may change only `local`",
+    means:
+      "`onTimer` of a timer with `on: 'replica'` changed the object; it may change only `local`",
     advice: "Change `local`, or use a timer with `on: 'primary'`."
   },
   SIGNATURE_INVALID: {
@@ -360,7 +371,8 @@ export const FAILURES = {
   },
   SUPERSEDED: {
     means: 'an owned key already has an entry with the same author and name, and a higher `seq`',
-    advice: 'Get the key, and sign the entry again with a higher `seq`. The client does that by itself.'
+    advice:
+      'Get the key, and sign the entry again with a higher `seq`. The client does that by itself.'
   },
   VALUE_TOO_LARGE: {
     means: 'a value, a payload or a reply is larger than the limit',
@@ -420,7 +432,10 @@ export interface Failure {
 export type StalledPart = 'disk' | 'sandbox'
 
 /** The handler that has thrown a `Refusal`, if that is the failure. Only the message names the class of the error. */
-export function refuserOf({ code, message }: Pick<Failure, 'code' | 'message'>): string | undefined {
+export function refuserOf({
+  code,
+  message
+}: Pick<Failure, 'code' | 'message'>): string | undefined {
   if (code !== 'HANDLER_THREW') return undefined
   return /^(?:the constructor or )?(\w+) threw Refusal \[/.exec(message)?.[1]
 }

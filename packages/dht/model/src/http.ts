@@ -76,15 +76,22 @@ export const REQUEST_METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE',
 export function requestContentOf(given: unknown): RequestContent {
   const { url, headers, body, key } = isPlainObject(given) ? given : ({} as Record<string, unknown>)
   const parsed = typeof url === 'string' && url.length <= URL_CHARACTERS ? URL.parse(url) : null
-  if (parsed === null || !/^https?:$/.test(parsed.protocol) || parsed.username + parsed.password !== '')
-    throw invalid(`a request needs an HTTP URL without a user, of at most ${URL_CHARACTERS} characters`)
+  if (
+    parsed === null ||
+    !/^https?:$/.test(parsed.protocol) ||
+    parsed.username + parsed.password !== ''
+  )
+    throw invalid(
+      `a request needs an HTTP URL without a user, of at most ${URL_CHARACTERS} characters`
+    )
   if (!isHeaderList(headers))
     throw invalid(
       `the headers of a request have to be valid in HTTP, and take at most ${HEADERS_BYTES} bytes`
     )
   if (key !== undefined && !(typeof key === 'string' && /^[\w-]{1,64}$/.test(key)))
     throw invalid('the key of a request has up to 64 letters, digits, hyphens and underscores')
-  if (body !== undefined && !(body instanceof Uint8Array)) throw invalid('the body of a request is bytes')
+  if (body !== undefined && !(body instanceof Uint8Array))
+    throw invalid('the body of a request is bytes')
   if (body !== undefined && body.length > BODY_BYTES)
     throw new ModelError(
       'VALUE_TOO_LARGE',

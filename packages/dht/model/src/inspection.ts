@@ -28,7 +28,9 @@ export function withoutTimerNames(version: VersionSummary): VersionSummary {
   return {
     ...version,
     ...(timers && { timers: timers.map((timer) => ({ ...timer, name: hide(timer.name) })) }),
-    ...(timerFailures && { timerFailures: timerFailures.map((one) => ({ ...one, timer: hide(one.timer) })) })
+    ...(timerFailures && {
+      timerFailures: timerFailures.map((one) => ({ ...one, timer: hide(one.timer) }))
+    })
   }
 }
 
@@ -45,5 +47,7 @@ export function withoutEquals(versions: readonly Sibling[]): Sibling[] {
   const areEqual = (a: Sibling, b: Sibling): boolean =>
     sameContent(a, b) && sameTimers(a.timers, b.timers) && a.ownership?.key === b.ownership?.key
   const byTime = versions.toSorted(byWriteTime)
-  return versions.filter((version) => byTime.findLast((other) => areEqual(version, other)) === version)
+  return versions.filter(
+    (version) => byTime.findLast((other) => areEqual(version, other)) === version
+  )
 }

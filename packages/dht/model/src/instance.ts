@@ -60,7 +60,8 @@ export function isInShare(key: string, percent: number): boolean {
   return percent === 100 || Number.parseInt(sha256(key).slice(0, 8), 16) % 100 < percent
 }
 
-const STUB = /^throw 'version (\d{1,15}) of a class with the source ([0-9a-f]{64}) needs a newer Halley'$/
+const STUB =
+  /^throw 'version (\d{1,15}) of a class with the source ([0-9a-f]{64}) needs a newer Halley'$/
 
 /** The stub for a version of a class. It is a `throw` statement, because a node that predates classes runs the text as it is. */
 export function stubOf({ version, hash }: ClassVersion): string {

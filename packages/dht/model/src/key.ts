@@ -15,7 +15,10 @@ const CONTROL = /[\u0000-\u001f\u007f]/
 export function parseKey(text: unknown): Key {
   if (typeof text !== 'string') throw invalid(`a key is text, not ${typeof text}`)
   if (text.length === 0) throw invalid('a key has at least one character')
-  if (text.length > KEY_BYTES || (3 * text.length > KEY_BYTES && Buffer.byteLength(text) > KEY_BYTES)) {
+  if (
+    text.length > KEY_BYTES ||
+    (3 * text.length > KEY_BYTES && Buffer.byteLength(text) > KEY_BYTES)
+  ) {
     const counted = 4 * KEY_BYTES
     const bytes = text.length > counted ? `over ${counted}` : Buffer.byteLength(text)
     throw invalid(`the key has ${bytes} bytes; at most ${KEY_BYTES} are allowed`)

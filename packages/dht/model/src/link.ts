@@ -31,7 +31,8 @@ export function linkScript(entry: string, read: (path: string) => string): strin
     seen.add(path)
     const text = read(path).replaceAll('\r\n', '\n').replace(COMMENT, '').replace(EMPTY_LINE, '')
     for (const [, names = '', specifier = ''] of text.matchAll(IMPORT)) {
-      if (specifier.endsWith('/host.js')) for (const name of names.split(',')) given.add(name.trim())
+      if (specifier.endsWith('/host.js'))
+        for (const name of names.split(',')) given.add(name.trim())
       else add(new URL(specifier, `file:///${path}`).pathname.slice(1))
     }
     bodies.push(text.replace(IMPORT, ''))

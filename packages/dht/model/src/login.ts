@@ -24,7 +24,10 @@ export const UNTRUSTED_LOGIN: Failure = {
 /** Whether a login may have this name. It must not look like a public key, because only a signature proves a user with a key pair. */
 export function isLoginName(user: string): boolean {
   return (
-    user !== '' && user.isWellFormed() && Buffer.byteLength(user) <= USER_BYTES && !/^[\w-]{43}$/.test(user)
+    user !== '' &&
+    user.isWellFormed() &&
+    Buffer.byteLength(user) <= USER_BYTES &&
+    !/^[\w-]{43}$/.test(user)
   )
 }
 
@@ -41,6 +44,10 @@ export function loginOf(user: unknown, claims: unknown): Login {
 }
 
 export const LOGIN = flagged({
-  user: checked(utf8(USER_BYTES), isLoginName, 'the name of the user is empty, or looks like a public key'),
+  user: checked(
+    utf8(USER_BYTES),
+    isLoginName,
+    'the name of the user is empty, or looks like a public key'
+  ),
   claims: optional(bytes(CLAIMS_BYTES))
 }) as Codec<Login>

@@ -82,7 +82,11 @@ export function classOfSender(key: string, isInstance: boolean): string | undefi
   return isInstance ? key.slice(0, key.indexOf('/')) : undefined
 }
 
-export function mayUse(all: DestinationUsers | undefined, destination: string, sender?: string): boolean {
+export function mayUse(
+  all: DestinationUsers | undefined,
+  destination: string,
+  sender?: string
+): boolean {
   const users = all !== undefined && Object.hasOwn(all, destination) ? all[destination] : undefined
   return users?.some((user) => user === '*' || user === sender) === true
 }

@@ -61,7 +61,12 @@ type MessageContent =
   /**
    * An object answers a client of the receiving node later, with the capability of an earlier request. There is no answer to this message.
    */
-  | { readonly type: 'reply'; readonly key: Key; readonly capability: string; readonly data: EncodedValue }
+  | {
+      readonly type: 'reply'
+      readonly key: Key
+      readonly capability: string
+      readonly data: EncodedValue
+    }
   /**
    * A coordinator reads a copy. Answered by `record` or `failed`. `background`: requests of clients are served first.
    *
@@ -129,7 +134,12 @@ type MessageContent =
   /** For each region: no bytes if the sums are equal, otherwise the sums of its parts. `fetches`: the node lacks many copies, and will fetch them itself. */
   | { readonly type: 'sums'; readonly parts: readonly Uint8Array[]; readonly fetches?: true }
   /** Asks for the keys in these regions, in the order of their positions, starting after the key `after`. Answered by `listing`. */
-  | { readonly type: 'list'; readonly n: number; readonly regions: readonly Region[]; readonly after?: Key }
+  | {
+      readonly type: 'list'
+      readonly n: number
+      readonly regions: readonly Region[]
+      readonly after?: Key
+    }
   /** The keys, and for each the digest of its record, which has 8 bytes. `more`: further keys follow the last one. */
   | {
       readonly type: 'listing'

@@ -19,8 +19,18 @@ const CALLS = [
     position: 1,
     options: ['after', 'at', 'every', 'on']
   },
-  { owner: 'comet.lookup()', start: /\bcomet\d*\.lookup\(/g, position: 1, options: ['unreachable'] },
-  { owner: 'broadcast()', start: /\bthis\.room\.broadcast\(/g, position: 2, options: ['to', 'except'] },
+  {
+    owner: 'comet.lookup()',
+    start: /\bcomet\d*\.lookup\(/g,
+    position: 1,
+    options: ['unreachable']
+  },
+  {
+    owner: 'broadcast()',
+    start: /\bthis\.room\.broadcast\(/g,
+    position: 2,
+    options: ['to', 'except']
+  },
   {
     owner: 'replication',
     start: /\bthis\.replication ?=(?= ?\{)/g,
@@ -55,7 +65,8 @@ export function misspeltHandler(name: string): string | undefined {
     return isNear && editDistance(typed, lower) <= 1
   })
   return (
-    meant && `${name.slice(0, 64)} is not a handler: write ${meant}, or give the method a less similar name`
+    meant &&
+    `${name.slice(0, 64)} is not a handler: write ${meant}, or give the method a less similar name`
   )
 }
 

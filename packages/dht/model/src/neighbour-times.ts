@@ -50,7 +50,12 @@ export const EXPLORE_MS = { short: 1_000, usual: 30_000 } as const
 export const HANDOVER_AT_MOST_MS = 60_000
 
 /** A handover is checked at the interval `every`. It is given up when nothing has moved for `stalled`, or for `lonely` with fewer than N other homes. */
-export const HANDOVER_MS = { every: 100, lonely: 4_000, stalled: 10_000, most: HANDOVER_AT_MOST_MS } as const
+export const HANDOVER_MS = {
+  every: 100,
+  lonely: 4_000,
+  stalled: 10_000,
+  most: HANDOVER_AT_MOST_MS
+} as const
 
 /** Replaces SHORTAGE_MS while a leaving home waits for its successor. An outvoted successor takes up to twice as long, which fits into `lonely`. */
 export const SUCCESSION_MS = { least: 200, most: 1_500 } as const

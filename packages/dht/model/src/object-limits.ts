@@ -102,14 +102,18 @@ export function limitsByAuthor(given: Partial<ObjectLimits>): {
   readonly deployedLimits: ObjectLimits
 } {
   const set = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined))
-  return { limits: { ...OBJECT_LIMITS, ...set }, deployedLimits: { ...HIGHEST_OBJECT_LIMITS, ...set } }
+  return {
+    limits: { ...OBJECT_LIMITS, ...set },
+    deployedLimits: { ...HIGHEST_OBJECT_LIMITS, ...set }
+  }
 }
 
 /** Whether the code has more than 64 KiB. */
 export function isLargeCode(source: string): boolean {
   // A character takes at most three bytes.
   return (
-    source.length > CODE_BYTES || (3 * source.length > CODE_BYTES && Buffer.byteLength(source) > CODE_BYTES)
+    source.length > CODE_BYTES ||
+    (3 * source.length > CODE_BYTES && Buffer.byteLength(source) > CODE_BYTES)
   )
 }
 
@@ -119,7 +123,10 @@ export function isLargeObject(source: string | undefined, state: Uint8Array | un
 }
 
 /** Why new code is refused, if it is too large. */
-export function codeTooLarge(source: string, { codeBytes: allowed }: ObjectLimits): Failure | undefined {
+export function codeTooLarge(
+  source: string,
+  { codeBytes: allowed }: ObjectLimits
+): Failure | undefined {
   const used = Buffer.byteLength(source)
   if (used <= allowed) return undefined
   const message = `the code has ${used} bytes; at most ${allowed} are allowed`

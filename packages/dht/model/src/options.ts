@@ -77,7 +77,11 @@ export const NODE_OPTIONS = {
     default: 'none, which starts a new network',
     text: 'address of a node to join'
   },
-  mdns: { flag: '--mdns', type: 'switch', text: 'find other nodes on the local network by multicast' },
+  mdns: {
+    flag: '--mdns',
+    type: 'switch',
+    text: 'find other nodes on the local network by multicast'
+  },
   upnp: {
     flag: '--upnp',
     type: 'switch',
@@ -236,7 +240,13 @@ function limit(name: keyof ObjectLimits, flag: string, text: string) {
   const range: Bounds = [1, HIGHEST_OBJECT_LIMITS[name]]
   const deployed =
     name === 'codeBytes' ? '' : '; if this is not set, deployed code gets the highest allowed value'
-  return { flag, type: 'number', range, default: OBJECT_LIMITS[name], text: text + deployed } as const
+  return {
+    flag,
+    type: 'number',
+    range,
+    default: OBJECT_LIMITS[name],
+    text: text + deployed
+  } as const
 }
 
 /** The `limits` of createNode, and flags of `halley try` and `dev` as well. */
@@ -378,6 +388,7 @@ export function optionFault(name: string, row: OptionRow, value: unknown): strin
     return `${name} is "${String(value)}"; it must be ${row.choices.join(' or ')}`
   if (row.type !== 'number') return undefined
   const [min, max] = row.range
-  if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return undefined
+  if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max)
+    return undefined
   return `${name} is ${String(value)}; a whole number from ${min} to ${max} is allowed`
 }

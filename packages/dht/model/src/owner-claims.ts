@@ -33,9 +33,16 @@ export function demandedOwner(request: AnyRequest): string | undefined {
 }
 
 /** The terms that the claim has to be signed with. @throws ModelError if the value is malformed */
-export function termsOf(request: ClaimableRequest, claim: Parameters<typeof ownerTerms>[2]): string {
+export function termsOf(
+  request: ClaimableRequest,
+  claim: Parameters<typeof ownerTerms>[2]
+): string {
   const { over = request.op, value } = request as PutRequest
-  return ownerTerms(over, value && toJson(decodeBoxed(value, 'the value', PLAIN_VALUE_BYTES)), claim)
+  return ownerTerms(
+    over,
+    value && toJson(decodeBoxed(value, 'the value', PLAIN_VALUE_BYTES)),
+    claim
+  )
 }
 
 /** @throws ModelError REQUEST_INVALID. It does not quote the text, which may be a private key */

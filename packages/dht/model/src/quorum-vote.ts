@@ -19,7 +19,10 @@ export function quorumSettingsOf(options: { quorum: Quorum; strict: boolean }): 
 }
 
 /** Whether both are known, and differ. */
-export function quorumsDiffer(a: QuorumSettings | undefined, b: QuorumSettings | undefined): boolean {
+export function quorumsDiffer(
+  a: QuorumSettings | undefined,
+  b: QuorumSettings | undefined
+): boolean {
   return a !== undefined && b !== undefined && a.join() !== b.join()
 }
 
@@ -60,10 +63,13 @@ export class QuorumVote {
    */
   count(others: readonly Vote[], isHome: boolean): void {
     const [own, told] = [this.#own.quorum, this.#told]
-    const isHeld = others.length === 0 || others.some(({ quorum }) => quorum?.join() === told?.join())
+    const isHeld =
+      others.length === 0 || others.some(({ quorum }) => quorum?.join() === told?.join())
     const isFollowing = told !== undefined && isHeld
     if (!isHeld && isHome) this.#told = undefined
-    const { winner, isAgreed } = isFollowing ? { winner: told, isAgreed: true } : this.#tally(others, isHome)
+    const { winner, isAgreed } = isFollowing
+      ? { winner: told, isAgreed: true }
+      : this.#tally(others, isHome)
     this.outvotedBy = quorumsDiffer(own, winner) ? winner : undefined
     this.agreed = this.isOpen && isAgreed ? winner : undefined
     this.abstains = isFollowing && this.outvotedBy !== undefined

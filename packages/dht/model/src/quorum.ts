@@ -30,8 +30,15 @@ export function parseQuorum(
 }
 
 /** The quorum after a put that has named only some numbers of `asked`. The others stay, as far as they fit. */
-export function changedQuorum(own: Quorum, asked: Quorum, unnamed: readonly (keyof Quorum)[]): Quorum {
-  const named: Partial<Quorum> = { ...asked, ...Object.fromEntries(unnamed.map((name) => [name, undefined])) }
+export function changedQuorum(
+  own: Quorum,
+  asked: Quorum,
+  unnamed: readonly (keyof Quorum)[]
+): Quorum {
+  const named: Partial<Quorum> = {
+    ...asked,
+    ...Object.fromEntries(unnamed.map((name) => [name, undefined]))
+  }
   return parseQuorum(named, { ...own, n: Math.max(own.n, named.r ?? 1, named.w ?? 1) })
 }
 
@@ -48,7 +55,8 @@ export function raisedQuorum({ n, r, w }: Quorum, wanted: Quorum | undefined): Q
 }
 
 function checkCount(name: string, value: unknown, max: number): number {
-  if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= max) return value
+  if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= max)
+    return value
   throw new ModelError(
     'QUORUM_INVALID',
     `${name} is ${String(value)}; a whole number from 1 to ${max} is allowed`

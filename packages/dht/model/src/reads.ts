@@ -8,7 +8,10 @@ import { type Key, orderedKey, sha256 } from './key.ts'
 import type { GetRequest } from './request.ts'
 import type { ClientResponse, InstanceRead, SeenRead } from './response.ts'
 
-export function requestOfRead({ key, payload }: InstanceRead, { version, hash }: ClassVersion): GetRequest {
+export function requestOfRead(
+  { key, payload }: InstanceRead,
+  { version, hash }: ClassVersion
+): GetRequest {
   return {
     op: 'get',
     key: orderedKey(key),
@@ -23,7 +26,10 @@ export function requestOfRead({ key, payload }: InstanceRead, { version, hash }:
 export type ReadTarget = ClassVersion & { readonly latest?: ClassVersion }
 
 /** The canary's version, if the read failed for a method or arguments that only the canary may know. The repeated read upgrades only a temporary copy. */
-export function versionToRetry({ latest }: ReadTarget, response: ClientResponse): ClassVersion | undefined {
+export function versionToRetry(
+  { latest }: ReadTarget,
+  response: ClientResponse
+): ClassVersion | undefined {
   const thrown = response.ok ? undefined : response.failure.details?.thrown
   return thrown === 'METHOD_UNKNOWN' || thrown === 'ARGUMENTS_INVALID' ? latest : undefined
 }
@@ -44,5 +50,8 @@ export function seenRead({ key, payload }: InstanceRead, response: ClientRespons
 
 /** The failure of the reading method itself, which cannot catch it. Otherwise a short outage could be taken for a result, or fail a message for good. */
 export function unreachable(key: Key, why: string): Failure {
-  return { code: 'INSTANCE_UNREACHABLE', message: `${key} could not be read, so nothing was done: ${why}` }
+  return {
+    code: 'INSTANCE_UNREACHABLE',
+    message: `${key} could not be read, so nothing was done: ${why}`
+  }
 }

@@ -56,7 +56,13 @@ const IN_METHODS = new Map<string, Recovery>([
   ['ROWS_FULL', 'later'],
   ['ROOMS_UNSUPPORTED', 'later'],
   ...[
-    ...['METHOD_THREW', 'METHOD_UNKNOWN', 'ARGUMENTS_INVALID', 'ARGUMENT_INVALID', 'QUERY_MISPLACED'],
+    ...[
+      'METHOD_THREW',
+      'METHOD_UNKNOWN',
+      'ARGUMENTS_INVALID',
+      'ARGUMENT_INVALID',
+      'QUERY_MISPLACED'
+    ],
     ...['VALUE_INVALID', 'VALUE_TOO_LARGE', 'ROW_TOO_LARGE', 'ROWS_EXCEEDED', 'ROWS_UNAVAILABLE'],
     ...[
       'ACTIONS_EXCEEDED',

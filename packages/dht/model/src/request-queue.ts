@@ -46,7 +46,14 @@ interface Growth {
 }
 
 function growthFrom(now: Millis, backlog: number): Growth {
-  return { since: now, highAt: now, high: backlog, dropped: 0, overloadMs: OVERLOAD_MS, hasLostClient: false }
+  return {
+    since: now,
+    highAt: now,
+    high: backlog,
+    dropped: 0,
+    overloadMs: OVERLOAD_MS,
+    hasLostClient: false
+  }
 }
 
 export class RequestQueue {

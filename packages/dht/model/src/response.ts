@@ -40,7 +40,9 @@ export interface Reply {
 
 /** Whether the replies have no one value. Otherwise it is that of the last. */
 export function isConflict(replies: readonly Reply[]): boolean {
-  return replies.some(({ yields, isPartial }, at) => isPartial || (!yields && at < replies.length - 1))
+  return replies.some(
+    ({ yields, isPartial }, at) => isPartial || (!yields && at < replies.length - 1)
+  )
 }
 
 /** One version, as an operator sees it: without its state and its code. */

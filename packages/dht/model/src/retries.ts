@@ -102,7 +102,9 @@ function rowOf({ code, details }: Failed): readonly [Cause, Effect] | undefined 
   // A method may throw any code. That is its result, and says nothing about the cluster.
   if (details?.method !== undefined || !Object.hasOwn(RETRIES, code)) return undefined
   // A gateway that is stopping shows with this detail that it has not begun the request.
-  return code === 'STOPPING' && details?.retryAfterMs !== undefined ? ['load', 'none'] : RETRIES[code]
+  return code === 'STOPPING' && details?.retryAfterMs !== undefined
+    ? ['load', 'none']
+    : RETRIES[code]
 }
 
 /** The cause of the failure. Undefined if the request itself is at fault. */
@@ -127,6 +129,10 @@ export function isRemembered({ code, details }: Failed): boolean {
 }
 
 /** Exponential backoff: `firstMs` before the first retry, and twice as long after each retry, up to `longestMs`. Callers add their own jitter. */
-export function backoffMs(retries: number, firstMs: number, longestMs = Number.POSITIVE_INFINITY): number {
+export function backoffMs(
+  retries: number,
+  firstMs: number,
+  longestMs = Number.POSITIVE_INFINITY
+): number {
   return Math.min(firstMs * 2 ** retries, longestMs)
 }

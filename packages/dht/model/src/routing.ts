@@ -45,7 +45,8 @@ export function route(
   const closed = all.filter(({ base, segments }) => {
     // Narrower than the one found: by the lenient comparison it has more segments, or by the strict one it leaves less of the URL.
     const isNarrower =
-      segments.length > found.depth || (pathBelow(base, url)?.length ?? Infinity) < found.path.length
+      segments.length > found.depth ||
+      (pathBelow(base, url)?.length ?? Infinity) < found.path.length
     // Several destinations may share a URL, each with its own classes. The URL is closed only if the sender may use none of them.
     return isNarrower && !open.some((one) => isEquivalent(one.base, base))
   })
@@ -69,7 +70,9 @@ function isEquivalent(a: string, b: string): boolean {
 
 /** The ways in which servers may read the path. Some drop the `;parameters` of a segment before they decode it, and others afterwards. */
 function readingsOf({ origin, pathname }: URL): string[][] {
-  return [pathname, pathname.replace(/;[^/]*/g, '')].map((path) => segmentsOf({ origin, pathname: path }))
+  return [pathname, pathname.replace(/;[^/]*/g, '')].map((path) =>
+    segmentsOf({ origin, pathname: path })
+  )
 }
 
 /** RFC 3986, 6.2.2: unreserved characters are decoded, and other escapes are in upper case. */
@@ -83,7 +86,8 @@ function normalized(segment: string): string {
 /** The origin and the segments of the path, as the most lenient server reads them. */
 function segmentsOf({ origin, pathname }: Pick<URL, 'origin' | 'pathname'>): string[] {
   // IIS also reads escapes of the form %u0072.
-  const wide = (_: string, digits: string): string => String.fromCharCode(Number.parseInt(digits, 16))
+  const wide = (_: string, digits: string): string =>
+    String.fromCharCode(Number.parseInt(digits, 16))
   const path = fullyDecoded(fullyDecoded(pathname).replace(/%u([\da-f]{4})/gi, wide))
   const segments: string[] = []
   for (const segment of path.normalize('NFKC').toUpperCase().split(/[/\\]/)) {

@@ -24,5 +24,7 @@ export function declaredRules(code: string): number {
 
 /** The same bundle under other rules. They cannot change once it is loaded, since it may keep a global. */
 export function withRules(code: string, rules: number): string {
-  return declaredRules(code) === rules ? code : code.replace(DECLARATION, `// halley rules: ${rules}\n`)
+  return declaredRules(code) === rules
+    ? code
+    : code.replace(DECLARATION, `// halley rules: ${rules}\n`)
 }

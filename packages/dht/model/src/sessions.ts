@@ -53,7 +53,10 @@ export class Numbering {
   /** `finish` has to be called with the number once the sender waits for no attempt, and will make no further one. */
   begin(): { readonly id: string; readonly number: number } {
     const number = this.#next++
-    return { id: `${this.#prefix}${number.toString(16)}-${(number - this.#mark).toString(16)}`, number }
+    return {
+      id: `${this.#prefix}${number.toString(16)}-${(number - this.#mark).toString(16)}`,
+      number
+    }
   }
 
   finish(number: number): void {

@@ -14,13 +14,18 @@ const OWN_PROGRAM: Source = ''
 /** @param address in its normal form, as in `Caller.address` */
 export function sourceOf(address: string = OWN_PROGRAM): Source {
   if (!address.includes(':')) return address
-  const [before = [], after = []] = address.split('::').map((half) => half.split(':').filter(Boolean))
+  const [before = [], after = []] = address
+    .split('::')
+    .map((half) => half.split(':').filter(Boolean))
   const zeros = Array.from({ length: 8 - before.length - after.length }, () => '0')
   return `${[...before, ...zeros, ...after].slice(0, 4).join(':')}::/64`
 }
 
 /** What a visitor is charged for the work of a handler, in milliseconds of CPU. */
-export function priceOfWork({ instructions, steps }: Record<'instructions' | 'steps', number>): number {
+export function priceOfWork({
+  instructions,
+  steps
+}: Record<'instructions' | 'steps', number>): number {
   return (instructions * 8 + steps * 2) / 1e6
 }
 
@@ -83,7 +88,11 @@ export class StorageShares {
     if ((this.#added.get(visitor) ?? 0) > used) this.#added.set(visitor, used)
     if (used + bytes > allowed || this.admits(visitor, bytes, allowed - used)) return undefined
     const message = `the storage is nearly full, and ${visitor} has used up its share; others can still write. Shrinking and deleting are always possible`
-    return { code: 'STORAGE_EXCEEDED', message, details: { used: used + bytes, allowed, share: 'visitor' } }
+    return {
+      code: 'STORAGE_EXCEEDED',
+      message,
+      details: { used: used + bytes, allowed, share: 'visitor' }
+    }
   }
 
   /** A negative number releases. */

@@ -13,7 +13,8 @@ export function nearestName(typed: string, names: readonly string[]): string | u
   const name = plain(typed)
   // A part of a name, as "secret" is of "secret-file", is nearer than its number of edits says.
   const distanceTo = (other: string): number =>
-    editDistance(name, other) / (other.length > 3 && (other.includes(name) || name.includes(other)) ? 4 : 1)
+    editDistance(name, other) /
+    (other.length > 3 && (other.includes(name) || name.includes(other)) ? 4 : 1)
   return [...names].sort((a, b) => distanceTo(plain(a)) - distanceTo(plain(b)))[0]
 }
 
@@ -42,7 +43,8 @@ export const HANDLERS = [
  * as absent. No value is quoted, because it may be a secret.
  */
 export function unknownOption(owner: string, options: object, known: object): string | undefined {
-  if (typeof options !== 'object') return `${owner} takes an object with options, not a ${typeof options}`
+  if (typeof options !== 'object')
+    return `${owner} takes an object with options, not a ${typeof options}`
   for (const name in options) {
     if (Object.hasOwn(known, name) || !Object.hasOwn(options, name)) continue
     if (Reflect.get(options, name) === undefined) continue
@@ -91,8 +93,11 @@ export function editDistance(from: string, to: string): number {
   for (const [line, letter] of [...from].entries()) {
     const next = [line + 1]
     for (const [at, other] of [...to].entries()) {
-      const swap = letter === to[at - 1] && other === from[line - 1] ? before[at - 1]! + 1 : Infinity
-      next.push(Math.min(next[at]! + 1, row[at + 1]! + 1, row[at]! + Number(letter !== other), swap))
+      const swap =
+        letter === to[at - 1] && other === from[line - 1] ? before[at - 1]! + 1 : Infinity
+      next.push(
+        Math.min(next[at]! + 1, row[at + 1]! + 1, row[at]! + Number(letter !== other), swap)
+      )
     }
     before = row
     row = next

@@ -90,7 +90,10 @@ const NODE_FAULT: Advice = [
 ]
 
 const ADVICE: ReadonlyMap<string, Advice> = new Map<string, Advice>([
-  ['NO_CODE', ['they are plain values', 'Get the object, and put one value with the context of that answer']],
+  [
+    'NO_CODE',
+    ['they are plain values', 'Get the object, and put one value with the context of that answer']
+  ],
   ['NO_MERGE', ['its code has no onMerge', MERGE_OR_CHOOSE]],
   [
     'CONFLICT',
@@ -133,7 +136,10 @@ const ADVICE: ReadonlyMap<string, Advice> = new Map<string, Advice>([
   ['TIMEOUT', NO_QUORUM],
   [
     'STORAGE_EXCEEDED',
-    ['a storage limit is reached', `Delete objects, or raise --storage or --owner-storage. ${RETRIED}`]
+    [
+      'a storage limit is reached',
+      `Delete objects, or raise --storage or --owner-storage. ${RETRIED}`
+    ]
   ],
   ['STORAGE_FAILED', ['the disk refuses writes', `Make room, or check the disk. ${RETRIED}`]],
   [
@@ -145,9 +151,15 @@ const ADVICE: ReadonlyMap<string, Advice> = new Map<string, Advice>([
   ],
   [
     'BUSY',
-    ['the node is short of CPU for background events', `Let timers do less work, or add nodes. ${RETRIED}`]
+    [
+      'the node is short of CPU for background events',
+      `Let timers do less work, or add nodes. ${RETRIED}`
+    ]
   ],
-  ['CLOCK_OFF', ['the clock of the node differs from those of the others', `Set the clock. ${RETRIED}`]],
+  [
+    'CLOCK_OFF',
+    ['the clock of the node differs from those of the others', `Set the clock. ${RETRIED}`]
+  ],
   ['SIBLINGS_FULL', NO_ROOM_FOR_SIBLINGS],
   ['RECORD_FULL', NO_ROOM_FOR_SIBLINGS],
   [

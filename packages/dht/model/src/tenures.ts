@@ -69,7 +69,9 @@ export class Tenures {
     const [word, since] = [firstWord(position), this.#init.now()]
     this.#startedAt ??= since
     const mayHaveStayed =
-      id !== this.#init.self && this.wentAt(id) === undefined && since - this.#startedAt < MEETING_MS
+      id !== this.#init.self &&
+      this.wentAt(id) === undefined &&
+      since - this.#startedAt < MEETING_MS
     return { word, since, steadySince: mayHaveStayed ? since - this.#storedAgeOf(word) : since }
   }
 
@@ -77,7 +79,8 @@ export class Tenures {
   #storedAgeOf(word: number): Millis {
     const { uptime, wall } = this.#init
     if (!uptime?.outages?.homes.includes(word)) return 0
-    const [, at = Number.NEGATIVE_INFINITY] = uptime.arrivals?.find(([other]) => other === word) ?? []
+    const [, at = Number.NEGATIVE_INFINITY] =
+      uptime.arrivals?.find(([other]) => other === word) ?? []
     return Math.max(0, wall() - at)
   }
 

@@ -42,7 +42,9 @@ export function earliest(...deadlines: readonly (Deadline | undefined)[]): Deadl
 }
 
 /** The earliest deadline of these parts of a core. It is looked up in each iteration of the event loop, and needs no list of deadlines. */
-export function earliestOf(parts: readonly { deadline(): Deadline | undefined }[]): Deadline | undefined {
+export function earliestOf(
+  parts: readonly { deadline(): Deadline | undefined }[]
+): Deadline | undefined {
   let first: Deadline | undefined
   for (let at = 0; at < parts.length; at++) first = earlier(first, parts[at]?.deadline())
   return first
@@ -110,7 +112,9 @@ export function durationMs(duration: string | number): number {
 export function showDuration(ms: number): string {
   if (ms < 120_000) return `${Math.round(ms / 1_000)} s`
   if (ms < 7_200_000) return `${Math.round(ms / 60_000)} min`
-  return ms < 172_800_000 ? `${Math.round(ms / 3_600_000)} h` : `${Math.round(ms / 86_400_000)} days`
+  return ms < 172_800_000
+    ? `${Math.round(ms / 3_600_000)} h`
+    : `${Math.round(ms / 86_400_000)} days`
 }
 
 function invalid(message: string): ModelError {

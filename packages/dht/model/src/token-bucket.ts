@@ -36,7 +36,10 @@ export class TokenBucket {
    */
   refill(now: Millis, slowdown = 1): number {
     const { size, gain, everyMs } = this.#rate
-    this.#tokens = Math.min(size, this.#tokens + (Math.max(0, now - this.#at) * gain) / everyMs / slowdown)
+    this.#tokens = Math.min(
+      size,
+      this.#tokens + (Math.max(0, now - this.#at) * gain) / everyMs / slowdown
+    )
     this.#at = now
     return this.#tokens
   }

@@ -4,7 +4,8 @@ import { PATH_CHARACTERS } from './mail.ts'
 
 /** Why the path is not allowed, if so. */
 export function pathFault(path: string): string | undefined {
-  if (path.length > PATH_CHARACTERS) return `the path of a webhook has at most ${PATH_CHARACTERS} characters`
+  if (path.length > PATH_CHARACTERS)
+    return `the path of a webhook has at most ${PATH_CHARACTERS} characters`
   return escapeFault(path, 'a webhook')
 }
 

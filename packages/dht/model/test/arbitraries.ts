@@ -2,7 +2,13 @@
 // played twice: on records, and on plain sets of all events.
 import * as fc from 'fast-check'
 import { sha256 } from '../src/key.ts'
-import { applyEdits, type Content, EMPTY_RECORD, merge, type ObjectRecord } from '../src/record/record.ts'
+import {
+  applyEdits,
+  type Content,
+  EMPTY_RECORD,
+  merge,
+  type ObjectRecord
+} from '../src/record/record.ts'
 import type { Dot } from '../src/record/version.ts'
 import { encodeValue, type Value } from '../src/values/value.ts'
 import { actor, code, life, showDot } from './words.ts'
@@ -22,7 +28,9 @@ export const values: fc.Arbitrary<Value> = fc.letrec<{ value: Value }>((tie) => 
     fc.date({ noInvalidDate: true }),
     fc.array(tie('value'), { maxLength: 5 }),
     fc.array(tie('value'), { maxLength: 4 }).map((members) => new Set(members)),
-    fc.array(fc.tuple(tie('value'), tie('value')), { maxLength: 3 }).map((entries) => new Map(entries)),
+    fc
+      .array(fc.tuple(tie('value'), tie('value')), { maxLength: 3 })
+      .map((entries) => new Map(entries)),
     fc.dictionary(names(), tie('value'), { maxKeys: 5, noNullPrototype: true })
   )
 })).value
@@ -38,7 +46,13 @@ function names(): fc.Arbitrary<string> {
 export const CONTENTS: readonly Content[] = [
   { kind: 'value', state: encodeValue('x'), born: life('1'), writtenAt: 1 },
   { kind: 'tombstone', state: new Uint8Array(0), born: life('1'), writtenAt: 2 },
-  { kind: 'value', code: code('get.update'), state: encodeValue({ n: 1 }), born: life('2'), writtenAt: 3 },
+  {
+    kind: 'value',
+    code: code('get.update'),
+    state: encodeValue({ n: 1 }),
+    born: life('2'),
+    writtenAt: 3
+  },
   {
     kind: 'value',
     state: encodeValue('y'),
@@ -67,7 +81,13 @@ interface Step {
 export const histories: fc.Arbitrary<readonly Step[]> = fc.array(
   fc.record({
     at: fc.nat(2),
-    does: fc.constantFrom('write' as const, 'write' as const, 'hear' as const, 'hear' as const, 'forget'),
+    does: fc.constantFrom(
+      'write' as const,
+      'write' as const,
+      'hear' as const,
+      'hear' as const,
+      'forget'
+    ),
     from: fc.nat(2),
     over: fc.nat(15),
     content: fc.nat(CONTENTS.length - 1)
@@ -109,7 +129,9 @@ export function union(a: Snapshot, b: Snapshot): Snapshot {
 function next(here: Snapshot, { at, does, over, content }: Step, there: Snapshot): Snapshot {
   if (does === 'hear') return union(here, there)
   const { record, known, superseded } = here
-  const supersedes: Dot[] = record.siblings.filter((_, bit) => over & (1 << bit)).map(({ dot }) => dot)
+  const supersedes: Dot[] = record.siblings
+    .filter((_, bit) => over & (1 << bit))
+    .map(({ dot }) => dot)
   const chosen = CONTENTS[content] as Content
   const by = actor('abc'.charAt(at))
   const edit = does === 'write' ? { supersedes, content: chosen } : { supersedes }

@@ -17,7 +17,10 @@ it('copies, compares and searches as Buffer does', async () => {
         areSameBytes(copy, whole.subarray(0, copy.length)),
         Buffer.from(copy).equals(whole.subarray(0, copy.length))
       )
-      assert.equal(includesBytes(whole, Buffer.from(part)), Buffer.from(whole).includes(Buffer.from(part)))
+      assert.equal(
+        includesBytes(whole, Buffer.from(part)),
+        Buffer.from(whole).includes(Buffer.from(part))
+      )
     }),
     { seed: 71, numRuns: 500 }
   )

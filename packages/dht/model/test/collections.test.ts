@@ -68,9 +68,11 @@ test('an invalid part of a collection with boxed keys is named', () => {
 })
 
 test('numeric keys enter no hash table, even in bytes that are malformed', (t) => {
-  const values = [NUMBERS, NUMBERS.map((at) => at + 0.5), NUMBERS.map((at) => BigInt(at) << 64n)].flatMap(
-    (keys: (number | bigint)[]) => [new Set(keys), new Map(keys.map((key) => [key, null]))]
-  )
+  const values = [
+    NUMBERS,
+    NUMBERS.map((at) => at + 0.5),
+    NUMBERS.map((at) => BigInt(at) << 64n)
+  ].flatMap((keys: (number | bigint)[]) => [new Set(keys), new Map(keys.map((key) => [key, null]))])
   const methods = [t.mock.method(Set.prototype, 'add'), t.mock.method(Map.prototype, 'set')]
   for (const value of values) {
     const bytes = encodeValue(boxedFromJson(toJson(value)))

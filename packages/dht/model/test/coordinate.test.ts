@@ -30,13 +30,19 @@ describe('the distance of two coordinates', () => {
 describe('a coordinate that is sent', () => {
   it('is rounded to 1/64 ms, and its error to 1/1024', () => {
     const told = roundCoordinate({ vector: [1 / 3, -100.01, -0.001], height: 0.1, error: 1 / 3 })
-    assert.deepEqual(told, { vector: [21 / 64, -6_401 / 64, 0], height: 6 / 64, error: 341 / 1_024 })
+    assert.deepEqual(told, {
+      vector: [21 / 64, -6_401 / 64, 0],
+      height: 6 / 64,
+      error: 341 / 1_024
+    })
   })
 
   it('is within its bounds, takes few bytes, and arrives unchanged', async () => {
     await fc.assert(
       fc.property(
-        coordinates.filter((found) => ![...found.vector, found.height, found.error].some(Number.isNaN)),
+        coordinates.filter(
+          (found) => ![...found.vector, found.height, found.error].some(Number.isNaN)
+        ),
         (wild) => {
           const message = { type: 'pong', id: 2 ** 16, coordinates: roundCoordinate(wild) } as const
           const bytes = encodeMessage(message)
@@ -70,7 +76,11 @@ describe('a coordinate is refused', () => {
   }
 
   it('but accepted at its bounds', () => {
-    const coordinates = { vector: [COORDINATE_MS, -COORDINATE_MS, 0], height: COORDINATE_MS, error: 1 }
+    const coordinates = {
+      vector: [COORDINATE_MS, -COORDINATE_MS, 0],
+      height: COORDINATE_MS,
+      error: 1
+    }
     const message = { type: 'pong', id: 1, coordinates } as const
     assert.deepEqual(decodeMessage(encodeMessage(message)), message)
   })

@@ -43,7 +43,14 @@ it('turns the same Maps into objects', async () => {
 })
 
 it('writes the days at which the calendar turns', () => {
-  const days = ['0000-01-01', '1900-03-01', '1970-01-01', '2000-03-01', '2024-03-01', '+010000-01-01']
+  const days = [
+    '0000-01-01',
+    '1900-03-01',
+    '1970-01-01',
+    '2000-03-01',
+    '2024-03-01',
+    '+010000-01-01'
+  ]
   for (const time of days.map(Date.parse)) assertSame([new Date(time - 1), new Date(time)])
   assertSame([new Date(-8.64e15), new Date(8.64e15)])
 })
@@ -80,7 +87,8 @@ it('writes long texts and bytes, and values that fill its buffer several times',
     [60, 256, 257, 70_000].map((count) => part.repeat(count))
   )
   const bytes = [192, 193, 70_000].map((length) => Uint8Array.from({ length }, (_, at) => at))
-  for (const item of [...texts, ...bytes, 7n ** 100_000n]) assertSame({ before: 'é', item, after: [item] })
+  for (const item of [...texts, ...bytes, 7n ** 100_000n])
+    assertSame({ before: 'é', item, after: [item] })
   assertSame(Object.fromEntries(texts.map((text) => [text, 1])))
   for (const item of ['\u0001'.repeat(256), '€'.repeat(85), new Uint8Array(192), 2n ** 800n, 1.5])
     assertSame(Array(1_000).fill([[item]]))

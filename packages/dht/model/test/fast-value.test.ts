@@ -54,14 +54,50 @@ function decode(bytes: Uint8Array): unknown {
 const { small } = fc.letrec<{ small: unknown }>((tie) => ({
   small: fc.oneof(
     { maxDepth: 10, depthSize: 'medium' },
-    fc.constantFrom(null, true, false, 0, -1, 23, 24, 255, 256, 65_535, 65_536, -24, -25, -256, -257),
-    fc.constantFrom(2 ** 32 - 1, 2 ** 32, -(2 ** 32), 1 - 2 ** 32, 2 ** 31, 1.5, -0, 1e300, 2 ** 53),
+    fc.constantFrom(
+      null,
+      true,
+      false,
+      0,
+      -1,
+      23,
+      24,
+      255,
+      256,
+      65_535,
+      65_536,
+      -24,
+      -25,
+      -256,
+      -257
+    ),
+    fc.constantFrom(
+      2 ** 32 - 1,
+      2 ** 32,
+      -(2 ** 32),
+      1 - 2 ** 32,
+      2 ** 31,
+      1.5,
+      -0,
+      1e300,
+      2 ** 53
+    ),
     fc.integer(),
     fc.float(),
     fc
       .tuple(fc.integer({ min: -2_100, max: 2_100 }), fc.nat(45))
       .map(([whole, shift]) => whole * 2 ** (shift - 36)),
-    fc.constantFrom(2 ** 53 - 1, 1 - 2 ** 53, -(2 ** 53), 0n, -1n, 255n, 256n, 2n ** 48n, 2n ** 48n - 1n),
+    fc.constantFrom(
+      2 ** 53 - 1,
+      1 - 2 ** 53,
+      -(2 ** 53),
+      0n,
+      -1n,
+      255n,
+      256n,
+      2n ** 48n,
+      2n ** 48n - 1n
+    ),
     fc.string({ unit: 'binary', maxLength: 40, size: 'max' }),
     fc.string({ maxLength: 30 }),
     fc.constantFrom('ü', 'x'.repeat(255), 'x'.repeat(256), 'x'.repeat(1_100), '__proto__', ''),
@@ -78,7 +114,8 @@ describe('the fast encoder and decoder', () => {
     await fc.assert(
       fc.property(fc.oneof(small, values), (value) => {
         const bytes = encodeFast(value)
-        if (bytes === undefined) return assert.throws(() => encodeValue(value), { message: /__proto__/ })
+        if (bytes === undefined)
+          return assert.throws(() => encodeValue(value), { message: /__proto__/ })
         fc.pre(!hasSubnormalHalf(value))
         assert.deepEqual(bytes, new Uint8Array(encode(value, CBORG)))
         assert.equal(bytes.buffer.byteLength, bytes.length)

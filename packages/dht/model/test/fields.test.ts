@@ -32,7 +32,10 @@ const LATER = new TaggedFields<Parcel>({
 const text = fc.string({ unit: 'binary', maxLength: 200 })
 
 test('a release passes on the optional fields that it does not know, also when it changes others', async () => {
-  const parcels = fc.record({ label: text, isFragile: fc.constant(true as const) }, { requiredKeys: [] })
+  const parcels = fc.record(
+    { label: text, isFragile: fc.constant(true as const) },
+    { requiredKeys: [] }
+  )
   await fc.assert(
     fc.property(parcels, text, (parcel, note) => {
       const read = EARLIER.fromHex(LATER.toHex({ ...parcel, note: '' }) ?? '')

@@ -65,7 +65,8 @@ it('a set of dots has exactly the dots that it was made of', () => {
     const others = draw()
     const a = unionOf([dotSetOf(some)])
     const b = unionOf([dotSetOf(others)])
-    for (const dot of all) assert.equal(hasDot(unionOf([a, b]), dot), includesDot([...some, ...others], dot))
+    for (const dot of all)
+      assert.equal(hasDot(unionOf([a, b]), dot), includesDot([...some, ...others], dot))
     assert.equal(
       intersects(a, b),
       some.some((dot) => includesDot(others, dot))
@@ -102,14 +103,17 @@ it('a merged lifetime yields only to a later change by the side that it came fro
   const short = write(FIRST, 1, { expiresAt: 20 })
   const long = write(FIRST, 2, { expiresAt: 30 })
   const merged = write(merge(short, long), 3, {})
-  const endWith = (other: ObjectRecord) => endOfLife(merge(merged, write(other, 4, { expiresAt: 10 })))
+  const endWith = (other: ObjectRecord) =>
+    endOfLife(merge(merged, write(other, 4, { expiresAt: 10 })))
   assert.deepEqual([endWith(short), endWith(long)], [30, 10])
 })
 
 it('a merged timer outlives a clearing that has missed one of its settings, and no other', () => {
   const [early, late] = [RENEWED, write(FIRST, 3, { timers: [timer(3)] })]
-  const cleared = (record: ObjectRecord, by: number) => write(record, by, { timers: undefined } as never)
-  const afterMergeWith = (other: ObjectRecord) => met(write(merge(early, other), 4, {}), cleared(early, 5))
+  const cleared = (record: ObjectRecord, by: number) =>
+    write(record, by, { timers: undefined } as never)
+  const afterMergeWith = (other: ObjectRecord) =>
+    met(write(merge(early, other), 4, {}), cleared(early, 5))
   assert.deepEqual([afterMergeWith(late), afterMergeWith(cleared(FIRST, 3))], [['x 2'], ['x']])
 })
 
@@ -161,7 +165,9 @@ describe('a history stays small', () => {
   it('and still clears a timer whose name it has no room for', () => {
     let record = FIRST
     for (let round = 0; round < 3; round++) {
-      const timers = Array.from({ length: 16 }, (_, at) => timer(5, `${round} ${at}`.padEnd(64, '.')))
+      const timers = Array.from({ length: 16 }, (_, at) =>
+        timer(5, `${round} ${at}`.padEnd(64, '.'))
+      )
       record = write(record, 2, { timers })
       assert.ok(CONTENT_FIELDS.sizeOf(record.siblings[0]!) < 2_100)
     }

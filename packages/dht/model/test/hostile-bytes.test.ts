@@ -23,7 +23,13 @@ interface Form {
 const RECORD = encodeRecord(record('{a2 b1} a2=cart!get.update@500/5.3.3 b1=†'))
 
 const FORMS: readonly Form[] = [
-  { name: 'record', code: 'RECORD_INVALID', decode: decodeRecord, encode: encodeRecord, samples: [RECORD] },
+  {
+    name: 'record',
+    code: 'RECORD_INVALID',
+    decode: decodeRecord,
+    encode: encodeRecord,
+    samples: [RECORD]
+  },
   {
     name: 'message',
     code: 'MESSAGE_INVALID',
@@ -36,7 +42,13 @@ const FORMS: readonly Form[] = [
     code: 'VALUE_INVALID',
     decode: (bytes) => decodeValue(bytes),
     encode: (value: Value) => encodeValue(value),
-    samples: [encodeValue({ list: [1, -1n, 2n ** 70n, 0.5, null, true], bytes: Uint8Array.of(1), text: 'ü' })]
+    samples: [
+      encodeValue({
+        list: [1, -1n, 2n ** 70n, 0.5, null, true],
+        bytes: Uint8Array.of(1),
+        text: 'ü'
+      })
+    ]
   }
 ]
 
@@ -45,7 +57,10 @@ function tried({ decode, code }: Form, bytes: Uint8Array): unknown {
   try {
     return decode(bytes)
   } catch (error) {
-    assert.ok(error instanceof ModelError, `${error} for ${Buffer.from(bytes.slice(0, 50)).toString('hex')}`)
+    assert.ok(
+      error instanceof ModelError,
+      `${error} for ${Buffer.from(bytes.slice(0, 50)).toString('hex')}`
+    )
     assert.equal(error.code, code)
     return undefined
   }
@@ -85,11 +100,17 @@ function lengthsIn(t: TestContext, form: Form, sample: Uint8Array): number[] {
 
 for (const form of FORMS.filter(({ name }) => name !== 'value'))
   it(`hostile bytes as a ${form.name} are refused if they announce more than there is`, (t) => {
-    const places = form.samples.flatMap((sample) => lengthsIn(t, form, sample).map((at) => ({ sample, at })))
+    const places = form.samples.flatMap((sample) =>
+      lengthsIn(t, form, sample).map((at) => ({ sample, at }))
+    )
     for (const { sample, at } of nonEmpty(places)) {
       const end = at + 1 + sample.subarray(at).findIndex((byte) => byte < 0x80)
       for (const length of LARGE)
-        assert.equal(tried(form, replaced(sample, at, end, length)), undefined, `${length} at ${at}`)
+        assert.equal(
+          tried(form, replaced(sample, at, end, length)),
+          undefined,
+          `${length} at ${at}`
+        )
     }
   })
 
@@ -118,7 +139,8 @@ for (const form of FORMS) {
     })
 
     it('are refused with one byte more', () => {
-      for (const sample of form.samples) assert.equal(tried(form, Uint8Array.of(...sample, 0)), undefined)
+      for (const sample of form.samples)
+        assert.equal(tried(form, Uint8Array.of(...sample, 0)), undefined)
     })
 
     it('are refused, or can be written again, with any bit flipped', () => {
@@ -147,7 +169,8 @@ for (const form of FORMS) {
     it('are refused, or can be written again, with a large number in place of any byte', () => {
       for (const sample of form.samples) {
         for (let at = 0; at < sample.length; at++) {
-          for (const number of ['ff', 'ff7f', ...LARGE]) survives(form, replaced(sample, at, at + 1, number))
+          for (const number of ['ff', 'ff7f', ...LARGE])
+            survives(form, replaced(sample, at, at + 1, number))
         }
       }
     })
@@ -170,7 +193,14 @@ describe('hostile bytes as a value', () => {
 
   it('are refused if a length is wrong', () => {
     for (const major of ['5', '7', '9', 'b']) {
-      for (const length of ['affffffff', 'bffffffffffffffff', 'b001fffffffffffff', '9ffff', 'a7fffffff', 'f'])
+      for (const length of [
+        'affffffff',
+        'bffffffffffffffff',
+        'b001fffffffffffff',
+        '9ffff',
+        'a7fffffff',
+        'f'
+      ])
         assert.equal(tried(value, hex(`${major}${length}00`)), undefined)
     }
   })
@@ -182,8 +212,8 @@ describe('hostile bytes as a value', () => {
 
   it('are accepted if they are a value, however short or odd', () => {
     assert.deepEqual(
-      ['00', '20', 'f5', 'f6', '60', '40', '80', 'a0', 'f97e00', 'fb7ff0000000000000'].map((digits) =>
-        tried(value, hex(digits))
+      ['00', '20', 'f5', 'f6', '60', '40', '80', 'a0', 'f97e00', 'fb7ff0000000000000'].map(
+        (digits) => tried(value, hex(digits))
       ),
       [0, -1, true, null, '', new Uint8Array(), [], {}, Number.NaN, Number.POSITIVE_INFINITY]
     )

@@ -40,7 +40,9 @@ function many(count: number): ObjectRecord {
 }
 
 function vectorOf(length: number): Record<string, number> {
-  return Object.fromEntries(Array.from({ length }, (_, at) => [at.toString(16).padStart(16, '0'), 1]))
+  return Object.fromEntries(
+    Array.from({ length }, (_, at) => [at.toString(16).padStart(16, '0'), 1])
+  )
 }
 
 /** The bytes with one of them changed: the only one of that value. */
@@ -67,7 +69,9 @@ describe('a record is refused', () => {
     ['with too large a state', with_({ state: new Uint8Array(PLAIN_VALUE_BYTES + 1) })],
     [
       'with too much code',
-      with_({ code: { source: 'x'.repeat(HIGHEST_OBJECT_LIMITS.codeBytes + 1), hash: '', handlers: [] } })
+      with_({
+        code: { source: 'x'.repeat(HIGHEST_OBJECT_LIMITS.codeBytes + 1), hash: '', handlers: [] }
+      })
     ],
     [
       'with too many handlers',
@@ -93,12 +97,17 @@ describe('a record is refused', () => {
     ['with W of none', with_({ quorum: { n: 3, r: 2, w: 0 } })]
   ]
   for (const [what, thing] of table) {
-    it(what, () => assert.throws(() => decodeRecord(encodeRecord(thing)), { code: 'RECORD_INVALID' }))
+    it(what, () =>
+      assert.throws(() => decodeRecord(encodeRecord(thing)), { code: 'RECORD_INVALID' })
+    )
   }
 
   it('with two entries of one actor', () => {
     const bytes = encodeRecord({ context: { [actor('a')]: 1, [actor('b')]: 1 }, siblings: [] })
-    assert.throws(() => decodeRecord(bytes.map((byte) => (byte === 0xbb ? 0xaa : byte))), /two entries/)
+    assert.throws(
+      () => decodeRecord(bytes.map((byte) => (byte === 0xbb ? 0xaa : byte))),
+      /two entries/
+    )
   })
 
   it('with a flag that nobody knows', () => {
@@ -107,7 +116,11 @@ describe('a record is refused', () => {
   })
 
   it('but accepted at its bounds', () => {
-    for (const thing of [GOOD, many(RECORD_SIBLINGS), { context: vectorOf(VECTOR_ENTRIES), siblings: [] }])
+    for (const thing of [
+      GOOD,
+      many(RECORD_SIBLINGS),
+      { context: vectorOf(VECTOR_ENTRIES), siblings: [] }
+    ])
       assert.deepEqual(decodeRecord(encodeRecord(thing)), thing)
   })
 })
@@ -123,7 +136,8 @@ describe('a record is not written', () => {
     ['with a time that is not whole', with_({ writtenAt: 0.5 })],
     ['with a time that is none', with_({ writtenAt: Number.NaN })]
   ]
-  for (const [what, thing] of table) it(what, () => assert.throws(() => encodeRecord(thing), TypeError))
+  for (const [what, thing] of table)
+    it(what, () => assert.throws(() => encodeRecord(thing), TypeError))
 
   it('and the next one is not affected', () => {
     assert.throws(() => encodeRecord(with_({ expiresAt: -1 })), TypeError)
@@ -147,8 +161,14 @@ describe('a message is refused', () => {
       'with a hint that is too long',
       { type: 'write', id: 1, key: 'k', record: record('{} '), hint: 'x'.repeat(129) }
     ],
-    ['that keeps a lifetime without being a set', request({ op: 'put', key: 'k', keeps: 'lifetime' })],
-    ['with too long a signature', request({ op: 'put', key: 'k', code: 'x', signature: 'x'.repeat(161) })],
+    [
+      'that keeps a lifetime without being a set',
+      request({ op: 'put', key: 'k', keeps: 'lifetime' })
+    ],
+    [
+      'with too long a signature',
+      request({ op: 'put', key: 'k', code: 'x', signature: 'x'.repeat(161) })
+    ],
     ['of an object without a key', from({ object: '' })],
     ['with too long a capability', from({ capability: 'x'.repeat(161) })],
     ['with a login that looks like a public key', from({ login: { user: 'x'.repeat(43) } })],
@@ -168,13 +188,21 @@ describe('a message is refused', () => {
     ],
     [
       'with too large a value beside code',
-      request({ op: 'put', key: 'k', code: 'x', value: new Uint8Array(HIGHEST_OBJECT_LIMITS.stateBytes + 1) })
+      request({
+        op: 'put',
+        key: 'k',
+        code: 'x',
+        value: new Uint8Array(HIGHEST_OBJECT_LIMITS.stateBytes + 1)
+      })
     ],
     [
       'with too large an argument',
       request({ op: 'delete', key: 'k', payload: new Uint8Array(PAYLOAD_BYTES + 1) })
     ],
-    ['with too long a context', request({ op: 'delete', key: 'k', context: vectorOf(VECTOR_ENTRIES + 1) })],
+    [
+      'with too long a context',
+      request({ op: 'delete', key: 'k', context: vectorOf(VECTOR_ENTRIES + 1) })
+    ],
     ['with a malformed quorum', request({ op: 'put', key: 'k', quorum: { n: 0, r: 1, w: 1 } })],
     ['of a ring of this many parts', { type: 'members', id: 1, partitions: 3, members: [] }],
     ['that compares too many copies', { type: 'versions', id: 1, n: 21, key: 'k' }],

@@ -15,7 +15,16 @@ const listOf = (count: number, item = '{}'): string => `[${`${item},`.repeat(cou
 
 test('the largest list of each kind of item passes, and twice as many do not', () => {
   const shortKeys = new Map(Array.from({ length: 48 }, (_, at) => [at - 24, 0]))
-  const items: Value[] = [{}, [[[]]], new Uint8Array(), 0n, new Date(0), new Set(), new Map(), shortKeys]
+  const items: Value[] = [
+    {},
+    [[[]]],
+    new Uint8Array(),
+    0n,
+    new Date(0),
+    new Set(),
+    new Map(),
+    shortKeys
+  ]
   for (const item of items) {
     const count = Math.floor((PLAIN_VALUE_BYTES - 5) / encodeValue(item, 'the item').length)
     const text = JSON.stringify(toJson(item))
@@ -28,7 +37,9 @@ test('the largest list of each kind of item passes, and twice as many do not', (
 test('an import may have several of the largest values, but no larger one in any place', () => {
   const [largest, larger] = [listOf(PLAIN_VALUE_BYTES - 5), listOf(1_100_000)]
   const versions = (value: string) => `"versions": [{"value": 1}, { "n": 3, "value" : ${value} }]`
-  checkImportText(`{"objects": [{"rows": ${largest}, "value": ${largest}}, {${versions(largest)}}]}`)
+  checkImportText(
+    `{"objects": [{"rows": ${largest}, "value": ${largest}}, {${versions(largest)}}]}`
+  )
   for (const text of [
     `{"key": "k", "value": ${larger}}`,
     `{"key": "k", "value": ${larger.slice(0, -1)}`,

@@ -53,11 +53,17 @@ describe('parseJsonText', () => {
 
   it('refuses a name that occurs twice in one object, at any depth', async () => {
     await fc.assert(
-      fc.property(fc.string(), fc.jsonValue(), fc.jsonValue(), fc.nat(3), (name, first, last, depth) => {
-        const [a, b, key] = [first, last, name].map((part) => JSON.stringify(part))
-        const twice = `${'[{"x":'.repeat(depth)}{${key}:${a},"y${name.length}":1, ${key} :${b}}${'}]'.repeat(depth)}`
-        assert.throws(() => parse(twice), { code: 'VALUE_INVALID' })
-      }),
+      fc.property(
+        fc.string(),
+        fc.jsonValue(),
+        fc.jsonValue(),
+        fc.nat(3),
+        (name, first, last, depth) => {
+          const [a, b, key] = [first, last, name].map((part) => JSON.stringify(part))
+          const twice = `${'[{"x":'.repeat(depth)}{${key}:${a},"y${name.length}":1, ${key} :${b}}${'}]'.repeat(depth)}`
+          assert.throws(() => parse(twice), { code: 'VALUE_INVALID' })
+        }
+      ),
       { seed: 4, numRuns: 300 }
     )
   })

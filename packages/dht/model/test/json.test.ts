@@ -39,7 +39,11 @@ describe('toJson and parseJson', () => {
       '{"$object":["Map",[["b",{"$bigint":"1"}],[2,[]]]]}'
     ],
     ['a set', new Set([2, 1]), '{"$object":["Set",[2,1]]}'],
-    ['an object that looks like a set', { $object: ['Set', []] }, '{"$object":{"$object":["Set",[]]}}'],
+    [
+      'an object that looks like a set',
+      { $object: ['Set', []] },
+      '{"$object":{"$object":["Set",[]]}}'
+    ],
     ['the forms of other programs', [{ $date: 1 }, { $set: [] }], '[{"$date":1},{"$set":[]}]'],
     ['another name with a dollar', { $price: 1 }, '{"$price":1}'],
     ['nothing special', { a: [null, true, 'x', 0.5] }, '{"a":[null,true,"x",0.5]}']
@@ -54,7 +58,10 @@ describe('toJson and parseJson', () => {
 
 it('toPlainJson writes dates, maps and sets as most programs do', () => {
   const table: [Value, string][] = [
-    [{ at: new Date(0), seen: new Set([1n]) }, '{"at":"1970-01-01T00:00:00.000Z","seen":[{"$bigint":"1"}]}'],
+    [
+      { at: new Date(0), seen: new Set([1n]) },
+      '{"at":"1970-01-01T00:00:00.000Z","seen":[{"$bigint":"1"}]}'
+    ],
     [new Map<Value, Value>().set('a', new Set()).set(0.5, 1), '{"a":[],"0.5":1}'],
     [new Map<Value, Value>().set('1', 1).set(1, 2), '[["1",1],[1,2]]'],
     [new Map([[new Date(0), 1]]), '[["1970-01-01T00:00:00.000Z",1]]'],
@@ -97,7 +104,9 @@ describe('fromJson: malformed forms', () => {
     const why = '$bytes must be text in base64, with padding'
     const bad = { $bytes: 'aGk' }
     assert.throws(() => fromJson(bad), { message: why })
-    assert.throws(() => fromJson([1, { photos: [null, bad] }]), { message: `${why} (at [1].photos[1])` })
+    assert.throws(() => fromJson([1, { photos: [null, bad] }]), {
+      message: `${why} (at [1].photos[1])`
+    })
     assert.throws(() => fromJson({ $object: { $bytes: bad } }), { message: `${why} (at .$bytes)` })
     assert.throws(() => fromJson({ '\ud800': bad }), { message: `${why} (at .\ufffd)` })
     assert.throws(() => fromJson({ ['n'.repeat(10_000)]: bad }), { message: /^.{1,300}$/ })

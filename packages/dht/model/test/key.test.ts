@@ -38,11 +38,15 @@ describe('parseKey', () => {
     ['one character too many of several bytes', '€'.repeat(342), /has 1026 bytes; at most 1024/]
   ]
   for (const [what, key, message] of bad) {
-    it(`refuses ${what}`, () => assert.throws(() => parseKey(key), { code: 'KEY_INVALID', message }))
+    it(`refuses ${what}`, () =>
+      assert.throws(() => parseKey(key), { code: 'KEY_INVALID', message }))
   }
 
   it('refuses a key of megabytes without counting all its bytes', () => {
-    assert.throws(() => parseKey('k'.repeat(10_000_000)), { code: 'KEY_INVALID', message: /over 4096 bytes/ })
+    assert.throws(() => parseKey('k'.repeat(10_000_000)), {
+      code: 'KEY_INVALID',
+      message: /over 4096 bytes/
+    })
   })
 })
 

@@ -2,7 +2,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { sha256 } from '../src/key.ts'
-import { LARGE_RECORD_BYTES, LARGE_SIBLINGS_BYTES, PLAIN_VALUE_BYTES, VALUE_BYTES } from '../src/limits.ts'
+import {
+  LARGE_RECORD_BYTES,
+  LARGE_SIBLINGS_BYTES,
+  PLAIN_VALUE_BYTES,
+  VALUE_BYTES
+} from '../src/limits.ts'
 import type { Message } from '../src/message.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../src/object-limits.ts'
 import { recordOverflow, siblingBytes } from '../src/record/capacity.ts'
@@ -20,7 +25,12 @@ import { actor, life } from './words.ts'
 
 describe('values without code may be larger', () => {
   const plain = (bytes: number) => {
-    return { kind: 'value', state: new Uint8Array(bytes).fill(7), born: life('0'), writtenAt: 0 } as const
+    return {
+      kind: 'value',
+      state: new Uint8Array(bytes).fill(7),
+      born: life('0'),
+      writtenAt: 0
+    } as const
   }
   const holding = (...contents: readonly Content[]) =>
     applyEdits(
@@ -44,7 +54,10 @@ describe('values without code may be larger', () => {
       decodeRecord(encodeRecord(holding({ ...plain(HIGHEST_OBJECT_LIMITS.stateBytes), code })))
     )
     assert.throws(
-      () => decodeRecord(encodeRecord(holding({ ...plain(HIGHEST_OBJECT_LIMITS.stateBytes + 1), code }))),
+      () =>
+        decodeRecord(
+          encodeRecord(holding({ ...plain(HIGHEST_OBJECT_LIMITS.stateBytes + 1), code }))
+        ),
       {
         code: 'RECORD_INVALID'
       }
@@ -80,13 +93,22 @@ describe('values without code may be larger', () => {
       assert.deepEqual(whole, Buffer.from(encodeMessage([to, by][at] as Message)))
       assert.deepEqual(decodeMessage(whole), [to, by][at])
     }
-    assert.equal(encodeMessageInPieces({ ...to, record: holding(plain(1_000)) } as typeof to).length, 1)
+    assert.equal(
+      encodeMessageInPieces({ ...to, record: holding(plain(1_000)) } as typeof to).length,
+      1
+    )
   })
 
   it('every message that can carry such a value is read back', () => {
     const large = holding(plain(VALUE_BYTES + 1))
     const [value, dot] = [new Uint8Array(VALUE_BYTES + 1), { actor: actor('a'), counter: 1 }]
-    const answered = { ok: true, op: 'get', coordinator: 'A', context: {}, usage: NO_USAGE } as const
+    const answered = {
+      ok: true,
+      op: 'get',
+      coordinator: 'A',
+      context: {},
+      usage: NO_USAGE
+    } as const
     const messages = (value: Uint8Array, record: ObjectRecord): Message[] => [
       { type: 'write', id: 1, key: 'k', record },
       { type: 'record', id: 1, record },

@@ -44,7 +44,9 @@ test('JSON is encoded as its value is, also with equal byte arrays as keys', () 
 })
 
 test('the empty byte arrays of a value differ, but share their buffer', () => {
-  const [one, other] = decodeValue(encodeValue([new Uint8Array(), new Uint8Array()])) as Uint8Array[]
+  const [one, other] = decodeValue(
+    encodeValue([new Uint8Array(), new Uint8Array()])
+  ) as Uint8Array[]
   assert.notEqual(one, other)
   assert.equal(one?.buffer, other?.buffer)
 })

@@ -17,7 +17,13 @@ import {
 } from '../src/limits.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../src/object-limits.ts'
 import { recordOverflow, siblingBytes } from '../src/record/capacity.ts'
-import { applyEdits, EMPTY_RECORD, merge, type ObjectRecord, type Sibling } from '../src/record/record.ts'
+import {
+  applyEdits,
+  EMPTY_RECORD,
+  merge,
+  type ObjectRecord,
+  type Sibling
+} from '../src/record/record.ts'
 import { decodeMessage, decodeRecord, encodeMessage, encodeRecord } from '../src/wire/codec.ts'
 import { actor, life } from './words.ts'
 
@@ -87,7 +93,10 @@ describe('a record that is accepted can be read again', () => {
         const record = atTheEdge(size)
         fc.pre(record !== undefined)
         const bytes = encodeRecord(record)
-        assert.ok(bytes.length <= RECORD_BYTES, `${bytes.length} bytes of ${RECORD_BYTES} were accepted`)
+        assert.ok(
+          bytes.length <= RECORD_BYTES,
+          `${bytes.length} bytes of ${RECORD_BYTES} were accepted`
+        )
         decodeRecord(bytes)
       }),
       { seed: 61, numRuns: 40 }
@@ -105,7 +114,12 @@ describe('a record that is accepted can be read again', () => {
     const forged: ObjectRecord = { context: { [actor('a')]: VECTOR_COUNTER }, siblings: [] }
     assert.doesNotThrow(() => decodeRecord(encodeRecord(forged)), 'a peer may send this')
     assert.equal(recordOverflow(forged), undefined)
-    const content = { kind: 'value', state: new Uint8Array(1), born: life('0'), writtenAt: 0 } as const
+    const content = {
+      kind: 'value',
+      state: new Uint8Array(1),
+      born: life('0'),
+      writtenAt: 0
+    } as const
     const next = applyEdits(forged, actor('a'), [{ supersedes: [], content }])
     assert.match(recordOverflow(next) ?? '', /^a counter .* has run out$/)
   })
@@ -132,7 +146,10 @@ describe('a record is refused', () => {
 
   it('with too many bytes, and the error has the numbers', () => {
     const large = { ...small, siblings: 60, stateBytes: VALUE_BYTES }
-    assert.match(recordOverflow(recordOf(large)) ?? '', new RegExp(`\\d{7} bytes; at most ${RECORD_BYTES}`))
+    assert.match(
+      recordOverflow(recordOf(large)) ?? '',
+      new RegExp(`\\d{7} bytes; at most ${RECORD_BYTES}`)
+    )
   })
 
   it('but never if it consists of what four separated coordinators have accepted', () => {
@@ -159,7 +176,10 @@ describe('a record is refused', () => {
 
 describe('the largest messages', () => {
   const context = Object.fromEntries(
-    Array.from({ length: VECTOR_ENTRIES }, (_, at) => [at.toString(16).padStart(16, '0'), 2 ** 53 - 1])
+    Array.from({ length: VECTOR_ENTRIES }, (_, at) => [
+      at.toString(16).padStart(16, '0'),
+      2 ** 53 - 1
+    ])
   )
   const dot = { actor: actor('f'), counter: Number.MAX_SAFE_INTEGER }
   const got = (replies: number, bytes: number) =>
@@ -184,7 +204,13 @@ describe('the largest messages', () => {
       handlers: ['onGet']
     })
     assert.ok(record !== undefined)
-    const write = { type: 'write', id: 1, key: 'k'.repeat(1_024), record, hint: 'x'.repeat(128) } as const
+    const write = {
+      type: 'write',
+      id: 1,
+      key: 'k'.repeat(1_024),
+      record,
+      hint: 'x'.repeat(128)
+    } as const
     assert.doesNotThrow(() => decodeMessage(encodeMessage(write)))
   })
 

@@ -32,15 +32,22 @@ function editOf({ siblings }: ObjectRecord, text: string, derived?: Edit['derive
   }
 }
 
-const after = (record: ObjectRecord, by: string, text: string, derived?: Edit['derived']): ObjectRecord =>
-  applyEdits(record, actor(by), [editOf(record, text, derived)])
+const after = (
+  record: ObjectRecord,
+  by: string,
+  text: string,
+  derived?: Edit['derived']
+): ObjectRecord => applyEdits(record, actor(by), [editOf(record, text, derived)])
 
 /** The record as it may be stored: without lineages. */
 const stripped = toLegacyRecord
 
 /** Merges in both directions, and over the wire. */
 function met(a: ObjectRecord, b: ObjectRecord): string {
-  assert.equal(show(merge(a, b)), show(merge(decodeRecord(encodeRecord(b)), decodeRecord(encodeRecord(a)))))
+  assert.equal(
+    show(merge(a, b)),
+    show(merge(decodeRecord(encodeRecord(b)), decodeRecord(encodeRecord(a))))
+  )
   return show(merge(a, b)).replace(/^\{.*\} /, '')
 }
 
@@ -56,8 +63,17 @@ describe('ticks on one side, and on the other', () => {
     ['a plain value', after(FIRST, 'c', 'z'), 'c1=z'],
     ['a shorter lifetime', after(FIRST, 'c', 'x!timer@500'), 'c1=x!timer@500'],
     ['a deletion', deleted, 'c1=†'],
-    ['a deletion, and a new object with the same code', after(deleted, 'c', 'z!timer#1'), 'c2=z!timer'],
-    ['idle ticks', after(FIRST, 'c', 'x!timer', 'unchanged'), 'c1=x!timer b2=x!timer', 'b2=y!timer'],
+    [
+      'a deletion, and a new object with the same code',
+      after(deleted, 'c', 'z!timer#1'),
+      'c2=z!timer'
+    ],
+    [
+      'idle ticks',
+      after(FIRST, 'c', 'x!timer', 'unchanged'),
+      'c1=x!timer b2=x!timer',
+      'b2=y!timer'
+    ],
     [
       'ticks that change the state',
       after(FIRST, 'c', 'z!timer', 'changed'),
@@ -71,7 +87,9 @@ describe('ticks on one side, and on the other', () => {
       'c1=z!timer b2=y!timer'
     ]
   ] as const)
-    it(what, () => assert.deepEqual([met(IDLE, other), met(CHANGED, other)], [withIdle, withChanged]))
+    it(what, () =>
+      assert.deepEqual([met(IDLE, other), met(CHANGED, other)], [withIdle, withChanged])
+    )
 
   it('a deletion, which a write on the side of the ticks survives', () => {
     const ticked = after(after(IDLE, 'b', 'z!timer'), 'b', 'z!timer', 'unchanged')
@@ -103,7 +121,8 @@ describe('a stored merge', () => {
     assert.equal(met(merged, after(FIRST, 'e', '†')), 'd1=xz!timer e1=†')
   })
 
-  it('replaces the idle ticks of its versions', () => assert.equal(met(merged, IDLE), 'd1=xz!timer'))
+  it('replaces the idle ticks of its versions', () =>
+    assert.equal(met(merged, IDLE), 'd1=xz!timer'))
 })
 
 it('two merges of rivals, each in favour of another, do not cancel each other out', () => {
@@ -112,7 +131,10 @@ it('two merges of rivals, each in favour of another, do not cancel each other ou
     withVotes(merge(FIRST, rival), held, { voter, n: 3, now: 0 })
   const forFirst = after(votedBy('d', FIRST), 'd', 'xz!timer', 'unchanged')
   const seen = votedBy('e', rival)
-  assert.equal(met(forFirst, after(seen, 'e', 'xz!timer#1', 'unchanged')), 'd1=xz!timer e1=xz!timer')
+  assert.equal(
+    met(forFirst, after(seen, 'e', 'xz!timer#1', 'unchanged')),
+    'd1=xz!timer e1=xz!timer'
+  )
   // The first merge may also arrive while the second one runs.
   const edit = editOf(seen, 'xz!timer#1', 'unchanged')
   assert.equal(applyEdits(merge(seen, forFirst), actor('e'), [edit], 0, seen).siblings.length, 2)
@@ -120,7 +142,10 @@ it('two merges of rivals, each in favour of another, do not cancel each other ou
 
 it('a write and a tick are concurrent if one has arrived since the other read the object', () => {
   const deleted = after(FIRST, 'c', '†')
-  assert.equal(show(applyEdits(IDLE, actor('c'), [editOf(FIRST, '†')], 0, FIRST)), '{a1 b2 c1} c1=†')
+  assert.equal(
+    show(applyEdits(IDLE, actor('c'), [editOf(FIRST, '†')], 0, FIRST)),
+    '{a1 b2 c1} c1=†'
+  )
   assert.equal(
     show(applyEdits(deleted, actor('b'), [editOf(FIRST, 'y!timer', 'changed')], 0, FIRST)),
     '{a1 b1 c1} c1=†'
@@ -138,7 +163,10 @@ it('a client has seen a version if only its timers have changed since', () => {
 
 it('a stored write that has copied the lineage is not taken for a tick', () => {
   const [ticked] = IDLE.siblings as [Sibling]
-  const written = { context: vector('a1 b3'), siblings: [{ ...ticked, dot: { ...ticked.dot, counter: 3 } }] }
+  const written = {
+    context: vector('a1 b3'),
+    siblings: [{ ...ticked, dot: { ...ticked.dot, counter: 3 } }]
+  }
   assert.equal(met(written, after(FIRST, 'c', '†')), 'c1=† b3=x!timer')
 })
 
@@ -170,7 +198,9 @@ describe('in random histories', () => {
       const edit = editOf({ ...record, siblings: parents }, text, derived)
       const isIdle = derived === 'unchanged' && parents.length === 1
       const by = actor('bcde'[at] as string)
-      records[at] = applyEdits(record, by, [isIdle ? { ...edit, content: parents[0] as Sibling } : edit])
+      records[at] = applyEdits(record, by, [
+        isIdle ? { ...edit, content: parents[0] as Sibling } : edit
+      ])
       const dot = { actor: by, counter: (record.context[by] ?? 0) + 1 }
       const writes = parents.flatMap((parent) => behind.get(showDot(parent.dot)) ?? [])
       behind.set(showDot(dot), derived ? writes : [dot])
@@ -194,7 +224,11 @@ describe('in random histories', () => {
           .filter((version) => !isRemnant(version))
           .flatMap(writesOf)
           .map(showDot)
-        assert.deepEqual([...superseded.intersection(new Set(continued))], [], `back with seed ${seed}`)
+        assert.deepEqual(
+          [...superseded.intersection(new Set(continued))],
+          [],
+          `back with seed ${seed}`
+        )
       }
     })
 })

@@ -3,7 +3,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'
-import { EMPTY_RECORD, includes, merge, type ObjectRecord, sameRecord } from '../src/record/record.ts'
+import {
+  EMPTY_RECORD,
+  includes,
+  merge,
+  type ObjectRecord,
+  sameRecord
+} from '../src/record/record.ts'
 import { histories, type Snapshot, snapshots, union } from './arbitraries.ts'
 import { record, show, showDot, showVector } from './words.ts'
 
@@ -101,7 +107,12 @@ describe('merge: examples', () => {
     ['what both hold stays once', '{a1} a1=x', '{a1} a1=x', '{a1} a1=x'],
     ['each supersedes the other’s past', '{a2 b1} a2=x', '{a1 b2} b2=y', '{a2 b2} a2=x b2=y'],
     ['a tombstone supersedes like any version', '{a1} a1=x', '{a1 b1} b1=†', '{a1 b1} b1=†'],
-    ['a tombstone stands beside what it has not seen', '{a2} a2=x', '{a1 b1} b1=†', '{a2 b1} b1=† a2=x'],
+    [
+      'a tombstone stands beside what it has not seen',
+      '{a2} a2=x',
+      '{a1 b1} b1=†',
+      '{a2 b1} b1=† a2=x'
+    ],
     ['what one forgot without a trace goes', '{a1 b1} a1=x b1=y', '{a1} ', '{a1 b1} b1=y']
   ]
   for (const [what, a, b, expected] of table) {

@@ -56,7 +56,10 @@ const UNKNOWN = { unknownFields: '640107' }
 
 export const MESSAGES: readonly (readonly [string, Message])[] = [
   ['a write with tagged fields', { type: 'write', id: 1, key: 'k', record: withTaggedFields() }],
-  ['a write of a later release', { type: 'write', id: 1, key: 'k', record: withTaggedFields(UNKNOWN) }],
+  [
+    'a write of a later release',
+    { type: 'write', id: 1, key: 'k', record: withTaggedFields(UNKNOWN) }
+  ],
   [
     'a get of a later release',
     {
@@ -81,7 +84,12 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
   ],
   [
     'a pinned put',
-    { type: 'request', id: 2, request: { op: 'put', key: 'k', value, pin: 'ab'.repeat(32) }, caller }
+    {
+      type: 'request',
+      id: 2,
+      request: { op: 'put', key: 'k', value, pin: 'ab'.repeat(32) },
+      caller
+    }
   ],
   [
     'a put over an object that is there',
@@ -124,7 +132,10 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
     'a get for a watcher',
     { type: 'request', id: 2, request: { op: 'get', key: 'k', watching: true }, caller }
   ],
-  ['a checked get', { type: 'request', id: 2, request: { op: 'get', key: 'k' }, via: 'checked', caller }],
+  [
+    'a checked get',
+    { type: 'request', id: 2, request: { op: 'get', key: 'k' }, via: 'checked', caller }
+  ],
   [
     'an answer from the coordinator’s own copy',
     {
@@ -183,7 +194,10 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
   ],
   [
     'a get of a user',
-    { ...{ type: 'request', id: 2, request: { op: 'get', key: 'k' } }, caller: { id: 'A', proof: 'x.y.z' } }
+    {
+      ...{ type: 'request', id: 2, request: { op: 'get', key: 'k' } },
+      caller: { id: 'A', proof: 'x.y.z' }
+    }
   ],
   [
     'a get of a user who has signed in',
@@ -196,7 +210,10 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
     'a put of signed code',
     {
       ...{ type: 'request', id: 3 },
-      ...{ request: { op: 'put', key: 'k', code: sourceOf('get'), signature: 'x'.repeat(130) }, caller }
+      ...{
+        request: { op: 'put', key: 'k', code: sourceOf('get'), signature: 'x'.repeat(130) },
+        caller
+      }
     }
   ],
   [
@@ -243,7 +260,14 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
     {
       ...{ type: 'response', id: 8 },
       response: {
-        ...{ ...answered, op: 'put', dots: [dot('a2')], signed: true, value, code: 'ab'.repeat(32) },
+        ...{
+          ...answered,
+          op: 'put',
+          dots: [dot('a2')],
+          signed: true,
+          value,
+          code: 'ab'.repeat(32)
+        },
         concurrent: [dot('a2'), dot('b1')]
       }
     }
@@ -260,14 +284,24 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
   ['an inspection', { type: 'request', id: 5, request: { op: 'inspect', key: 'k' }, caller }],
   [
     'what a get found',
-    { type: 'response', id: 6, response: { ...answered, op: 'get', replies: [{ value, dot: dot('a2') }] } }
+    {
+      type: 'response',
+      id: 6,
+      response: { ...answered, op: 'get', replies: [{ value, dot: dot('a2') }] }
+    }
   ],
   [
     'that a get found nothing',
     { type: 'response', id: 7, response: { ...answered, op: 'get', replies: [] } }
   ],
-  ['what a put wrote', { type: 'response', id: 8, response: { ...answered, op: 'put', dots: [dot('a2')] } }],
-  ['what a delete wrote', { type: 'response', id: 9, response: { ...answered, op: 'delete', dots: [] } }],
+  [
+    'what a put wrote',
+    { type: 'response', id: 8, response: { ...answered, op: 'put', dots: [dot('a2')] } }
+  ],
+  [
+    'what a delete wrote',
+    { type: 'response', id: 9, response: { ...answered, op: 'delete', dots: [] } }
+  ],
   [
     'what an inspection found',
     {
@@ -336,11 +370,20 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
   ['a history', { type: 'history', id: 12, history: { context: {}, siblings: [] } }],
   ['that a copy is the same', { type: 'same', id: 12 }],
   ['a record', { type: 'record', id: 13, record: record('{a2 b1} a2=x!get/3.2.2 b1=†') }],
-  ['the record of a full node', { type: 'record', id: 13, record: record('{a1} a1=x'), full: true }],
-  ['the record of an early home', { type: 'record', id: 13, record: record('{a1} a1=x'), early: true }],
+  [
+    'the record of a full node',
+    { type: 'record', id: 13, record: record('{a1} a1=x'), full: true }
+  ],
+  [
+    'the record of an early home',
+    { type: 'record', id: 13, record: record('{a1} a1=x'), early: true }
+  ],
   ['an empty record', { type: 'record', id: 14, record: record('{} ') }],
   ['a write', { type: 'write', id: 15, key: 'k', record: record('{a1} a1=x@500') }],
-  ['a write with a hint', { type: 'write', id: 16, key: 'k', record: record('{a1} a1=x'), hint: 'C' }],
+  [
+    'a write with a hint',
+    { type: 'write', id: 16, key: 'k', record: record('{a1} a1=x'), hint: 'C' }
+  ],
   ['that a copy is stored', { type: 'stored', id: 17 }],
   [
     'that a copy is not',
@@ -353,7 +396,13 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
   ['gossip', { type: 'gossip', id: 20, partitions: 4_096, digest: new Uint8Array(512).fill(7) }],
   [
     'what gossip is answered',
-    { type: 'gossiped', id: 20, partitions: 16, digest: new Uint8Array(512), members: [MEMBER, LEFT] }
+    {
+      type: 'gossiped',
+      id: 20,
+      partitions: 16,
+      digest: new Uint8Array(512),
+      members: [MEMBER, LEFT]
+    }
   ],
   [
     'that there is nothing new',
@@ -363,7 +412,10 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
     'a comparison',
     { type: 'compare', id: 22, n: 3, regions: [1, 0b1_0110], sums: new Uint8Array(24).fill(9) }
   ],
-  ['sums of a node that fetches', { type: 'sums', id: 22, parts: [new Uint8Array(12)], fetches: true }],
+  [
+    'sums of a node that fetches',
+    { type: 'sums', id: 22, parts: [new Uint8Array(12)], fetches: true }
+  ],
   [
     'listing with sizes',
     {
@@ -412,13 +464,23 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
   ['a lock', { type: 'lock', id: 26, key: 'k' }],
   ['the end of a lock', { type: 'unlock', id: 26, key: 'k' }],
   ['a lease', { type: 'lease', id: 26, key: 'k', forMs: 1_800_000, bytes: 2_048 }],
-  ['a lease of somebody who has a copy', { type: 'leased', id: 26, digest: new Uint8Array(8).fill(7) }],
+  [
+    'a lease of somebody who has a copy',
+    { type: 'leased', id: 26, digest: new Uint8Array(8).fill(7) }
+  ],
   ['a lease of somebody who has none', { type: 'leased', id: 26, digest: new Uint8Array(0) }],
   ['a watch', { type: 'watch', id: 28, key: 'k', forMs: 15_000 }],
   ['what there is', { type: 'present', id: 28, key: 'k', context: vector('a2 b1'), versions: 2 }],
   [
     'what there is for a while',
-    { type: 'present', id: 28, key: 'k', context: vector('a2'), versions: 1, expiresAt: 1_900_000_000_000 }
+    {
+      type: 'present',
+      id: 28,
+      key: 'k',
+      context: vector('a2'),
+      versions: 1,
+      expiresAt: 1_900_000_000_000
+    }
   ],
   [
     'what there is, with the copy',
@@ -440,7 +502,10 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
     'a write without its source',
     { type: 'write', id: 29, key: 'k', record: withoutSources(record('{a1} a1=x!get'), () => true) }
   ],
-  ['an inquiry about a class', { type: 'inquiry', id: 28, body: new TextEncoder().encode('{"name":"a"}') }],
+  [
+    'an inquiry about a class',
+    { type: 'inquiry', id: 28, body: new TextEncoder().encode('{"name":"a"}') }
+  ],
   ['a refused inquiry', { type: 'report', id: 28, body: new TextEncoder().encode('null') }],
   ['a revision of the catalog', { type: 'catalog', id: 0, revision: 2 ** 47 }],
   [

@@ -9,8 +9,10 @@ test('a name with a handler’s first letters and at most one typo is misspelt',
     onJoin: ['onjoin'],
     selectReplicas: ['selectReplica']
   }))
-    for (const name of names) assert.match(misspeltHandler(name) ?? '', RegExp(`write ${meant},`), name)
-  const helpers = 'onGet online once onCheckout onSet onBet onPost onGetUser _onGet #onGet input get select'
+    for (const name of names)
+      assert.match(misspeltHandler(name) ?? '', RegExp(`write ${meant},`), name)
+  const helpers =
+    'onGet online once onCheckout onSet onBet onPost onGetUser _onGet #onGet input get select'
   for (const name of helpers.split(' ')) assert.equal(misspeltHandler(name), undefined, name)
 })
 
@@ -23,7 +25,11 @@ test('an unknown option in a literal is found, with the nearest name', () => {
     ["this.room.broadcast('a', { text }, { exept: one })", 'except'],
     ["this.replication = { ...this.replication, lifeTime: '1m' }", 'lifetime']
   ] as const)
-    assert.match(misspeltCode(source, [])?.message ?? '', RegExp(`nearest one is "${nearest}"`), source)
+    assert.match(
+      misspeltCode(source, [])?.message ?? '',
+      RegExp(`nearest one is "${nearest}"`),
+      source
+    )
 })
 
 test('other literals, comments and strings are no options', () => {

@@ -34,7 +34,8 @@ test('a key survives the wire', async () => {
         { type: 'list', id: 1, n: 3, regions: [1], after: key },
         { type: 'listing', id: 1, keys: [key], digests: new Uint8Array(8), more: true }
       ]
-      for (const message of messages) assert.deepEqual(decodeMessage(encodeMessage(message)), message)
+      for (const message of messages)
+        assert.deepEqual(decodeMessage(encodeMessage(message)), message)
     }),
     EVERY_KEY
   )

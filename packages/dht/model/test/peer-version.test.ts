@@ -24,7 +24,11 @@ test('a node below the level of the previous release is refused, with what to do
 })
 
 test('the previous release, this one and later ones are not refused', () => {
-  for (const version of [OLDEST_PEER, ownPeerVersion('own'), { version: 'later', forms: OWN_LEVEL + 5 }])
+  for (const version of [
+    OLDEST_PEER,
+    ownPeerVersion('own'),
+    { version: 'later', forms: OWN_LEVEL + 5 }
+  ])
     assert.equal(whyOutdated(formatPeerVersion(version)), undefined)
 })
 

@@ -39,10 +39,10 @@ describe('prng', () => {
       assert.equal(prng.chance(0), false)
       assert.equal(prng.chance(1), true)
     }
-    assert.deepEqual([...new Set(Array.from({ length: 100 }, () => prng.pick(['x', 'y'])))].sort(), [
-      'x',
-      'y'
-    ])
+    assert.deepEqual(
+      [...new Set(Array.from({ length: 100 }, () => prng.pick(['x', 'y'])))].sort(),
+      ['x', 'y']
+    )
   })
 
   it('a fork neither depends on earlier numbers nor changes later ones', () => {

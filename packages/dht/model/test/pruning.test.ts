@@ -18,7 +18,9 @@ describe('pruning', () => {
     ['of equally old ones drops the same at each replica', '{b1@1 a1@1 c1@900}', '{a1 c1}']
   ]
   for (const [what, before, expected] of table) {
-    it(what, () => assert.equal(show(prune(record(before), { keep: 2, graceMs: 100_000 })), expected))
+    it(what, () =>
+      assert.equal(show(prune(record(before), { keep: 2, graceMs: 100_000 })), expected)
+    )
   }
 
   it('returns the same record if nothing is removed', () => {
@@ -70,7 +72,8 @@ describe('pruning and merging', () => {
   it('the result does not depend on when, how often and on which side entries are removed', async () => {
     await fc.assert(
       fc.property(vectors, vectors, vectors, rules, (a, b, c, rule) => {
-        const at = (one: ObjectRecord, other: ObjectRecord): ObjectRecord => prune(merge(one, other), rule)
+        const at = (one: ObjectRecord, other: ObjectRecord): ObjectRecord =>
+          prune(merge(one, other), rule)
         const [x, y, z] = [prune(a, rule), prune(b, rule), prune(c, rule)]
         assert.equal(told(at(x, y)), told(at(y, x)), 'which side comes first')
         assert.equal(told(at(x, x)), told(x), 'once more')
@@ -83,10 +86,14 @@ describe('pruning and merging', () => {
 
   it('a merged vector is never too long to be read, and has the actors of all siblings', () => {
     const many = (letter: string): ObjectRecord => {
-      const made = Array.from({ length: VECTOR_ENTRIES }, (_, at) => `${letter}${at}`.padEnd(16, '0'))
+      const made = Array.from({ length: VECTOR_ENTRIES }, (_, at) =>
+        `${letter}${at}`.padEnd(16, '0')
+      )
       return {
         context: Object.fromEntries(made.map((name) => [name, 1])),
-        siblings: made.slice(0, 3).map((name) => ({ ...sibling('a1=x'), dot: { actor: name, counter: 1 } }))
+        siblings: made
+          .slice(0, 3)
+          .map((name) => ({ ...sibling('a1=x'), dot: { actor: name, counter: 1 } }))
       }
     }
     const both = merge(many('a'), many('b'))

@@ -2,7 +2,11 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { type QuorumSettings, QuorumVote } from '../src/quorum-vote.ts'
 
-const quorumOf = (text: string): QuorumSettings => [Number(text[0]), Number(text[1]), Number(text[2])]
+const quorumOf = (text: string): QuorumSettings => [
+  Number(text[0]),
+  Number(text[1]),
+  Number(text[2])
+]
 
 /** A vote is the node's id, its N, R and W unless it abstains, and `!` if it is trusted. The first vote is this node's own. */
 function count(votes: string, isOpen: boolean, told?: string): QuorumVote {
@@ -42,7 +46,13 @@ for (const [what, votes, told, outvotedBy, agreed] of [
     undefined,
     undefined
   ],
-  ['a newcomer follows what it was told against any majority', 'a111 b111! c111 d322', '322', '322', '322'],
+  [
+    'a newcomer follows what it was told against any majority',
+    'a111 b111! c111 d322',
+    '322',
+    '322',
+    '322'
+  ],
   ['until no home has that quorum', 'a111 b111!', '322', undefined, '111']
 ] as const)
   it(`in an open network, ${what}`, () => {

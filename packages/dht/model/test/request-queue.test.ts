@@ -55,14 +55,16 @@ class Server {
       this.now++
       each()
       if (this.now % 2 === 0) this.#running.shift()?.()
-      if (this.now % 100 === 0) this.queue.sampled(this.foreignLagMs + this.#running.length, this.now)
+      if (this.now % 100 === 0)
+        this.queue.sampled(this.foreignLagMs + this.#running.length, this.now)
       this.queue.advance(this.now)
     }
     return this
   }
 
   count(is: string, since = 0, withinMs = Number.POSITIVE_INFINITY): number {
-    return this.outcomes.filter((one) => one.is === is && one.at >= since && one.ms <= withinMs).length
+    return this.outcomes.filter((one) => one.is === is && one.at >= since && one.ms <= withinMs)
+      .length
   }
 }
 
@@ -127,7 +129,10 @@ test('a few clients are never refused, however slow the node is', () => {
 test('a source that asks little is served beside a flood', () => {
   const server = overloaded()
   server.pass(2_000, () => server.ask({ source: server.now % 10 === 1 ? 'b' : 'a' })).pass(500)
-  assert.equal(server.outcomes.filter(({ source, is }) => source === 'b' && is === 'served').length, 200)
+  assert.equal(
+    server.outcomes.filter(({ source, is }) => source === 'b' && is === 'served').length,
+    200
+  )
 })
 
 test('the requests of one connection start in their order', () => {
@@ -190,7 +195,8 @@ function assertNoneWaits(latencyAt: (now: number) => number, lagAt: (now: number
   const queue = new RequestQueue()
   const running = new Set<{ dueAt: number; ended: (now: number) => void }>()
   for (let now = 0; now < 10_000; now += 10) {
-    for (const request of running) if (request.dueAt <= now && running.delete(request)) request.ended(now)
+    for (const request of running)
+      if (request.dueAt <= now && running.delete(request)) request.ended(now)
     const ended = queue.tryStart(now) ?? assert.fail(`a request waits after ${now} ms`)
     running.add({ dueAt: now + latencyAt(now), ended })
     if (now % 100 === 0) queue.sampled(lagAt(now), now)

@@ -28,7 +28,11 @@ const [X, Y] = [created('x'), created('y')]
 test('two homes outvote the third, in any order', () => {
   const [a, b, c] = [hears('A', X, Y), hears('B', X, Y), hears('C', Y, X)]
   assert.deepEqual([outrankedIn(merge(a, c)).size, isContested(merge(a, c), 3)], [0, true])
-  for (const record of [merge(merge(a, c), b), hears('A', X, hears('B', X, c)), hears('C', Y, merge(a, b))])
+  for (const record of [
+    merge(merge(a, c), b),
+    hears('A', X, hears('B', X, c)),
+    hears('C', Y, merge(a, b))
+  ])
     assert.deepEqual([[...outrankedIn(record)], isContested(record, 3)], [['y'], false])
 })
 

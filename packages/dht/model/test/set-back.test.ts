@@ -10,8 +10,17 @@ const NOW = 1_900_000_000_000
 /** In how many milliseconds a timer is due that was set by a clock which was then set back by `backMs`. */
 function waitOf(backMs: number, wait: number, every?: number): number {
   const writtenAt = NOW + backMs
-  const timer = { name: 't', due: writtenAt + wait, on: 'primary' as const, ...(every && { every }) }
-  const versions = record('{a1} a1=x').siblings.map((one) => ({ ...one, writtenAt, timers: [timer] }))
+  const timer = {
+    name: 't',
+    due: writtenAt + wait,
+    on: 'primary' as const,
+    ...(every && { every })
+  }
+  const versions = record('{a1} a1=x').siblings.map((one) => ({
+    ...one,
+    writtenAt,
+    timers: [timer]
+  }))
   return (correctForClockRollback(versions, NOW)[0]?.timers?.[0]?.due as number) - NOW
 }
 

@@ -24,7 +24,9 @@ test('scans between writes and removals find the same keys as in a sorted list',
       if (below(3) > 0) continue
       const [after, before, reverse] = [anyBound(), anyBound(), below(2) === 0]
       const max = below(3) === 0 ? undefined : 1 + below(8)
-      const expected = [...model].filter((one) => one > (after ?? '') && one < (before ?? '\xff')).sort()
+      const expected = [...model]
+        .filter((one) => one > (after ?? '') && one < (before ?? '\xff'))
+        .sort()
       assert.deepEqual(
         map.keys({ after, before, reverse }, max),
         (reverse ? expected.reverse() : expected).slice(0, max),

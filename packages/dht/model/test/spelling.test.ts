@@ -10,7 +10,9 @@ test('a name with one letter dropped, doubled or swapped is a near miss, and is 
     const at = place % (name.length - 1)
     const [first = '', second = ''] = name.slice(at)
     const typed =
-      name.slice(0, at) + [second, first + first + second, second + first][kind] + name.slice(at + 2)
+      name.slice(0, at) +
+      [second, first + first + second, second + first][kind] +
+      name.slice(at + 2)
     assert.ok(isNearMiss(typed, name) && isNearMiss(typed.toUpperCase(), name))
     assert.equal(nearestName(typed, names), name)
   })
@@ -31,5 +33,8 @@ test('an option that is undefined is absent, and a huge name gets a short messag
     unknownOption('f', { ['x'.repeat(1e6)]: 1 }, known) ?? '',
     /^f has no option "x{64}"; .*"known"$/
   )
-  assert.equal(unknownOption('f', 'text' as never, known), 'f takes an object with options, not a string')
+  assert.equal(
+    unknownOption('f', 'text' as never, known),
+    'f takes an object with options, not a string'
+  )
 })

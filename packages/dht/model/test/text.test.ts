@@ -14,7 +14,12 @@ test('any text is decoded from UTF-8, with or without a byte order mark', async 
 
 test('other encodings are refused, also UTF-16 without a byte order mark', () => {
   const utf16 = (text: string) => Buffer.from(text, 'utf16le')
-  for (const bytes of [Buffer.from('café', 'latin1'), utf16('\ufeffa'), utf16('a'), utf16('a').swap16()])
+  for (const bytes of [
+    Buffer.from('café', 'latin1'),
+    utf16('\ufeffa'),
+    utf16('a'),
+    utf16('a').swap16()
+  ])
     assert.equal(decodeText(bytes), undefined)
 })
 

@@ -64,7 +64,13 @@ describe('parseDuration', () => {
   }
 
   it('a number with one unit is that many of the unit', async () => {
-    const units: Record<string, number> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
+    const units: Record<string, number> = {
+      ms: 1,
+      s: 1_000,
+      m: 60_000,
+      h: 3_600_000,
+      d: 86_400_000
+    }
     const written = fc.tuple(
       fc.stringMatching(/^\d{1,9}(\.\d{1,3})?$/),
       fc.constantFrom(...Object.keys(units))

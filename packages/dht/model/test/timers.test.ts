@@ -30,7 +30,9 @@ describe('a timer that repeats', () => {
       fc.property(fc.string(), fc.integer({ min: 1, max: 10_000_000 }), (name, every) => {
         const spread = jitterOf(name, every)
         assert.equal(spread, jitterOf(name, every))
-        assert.ok(Number.isInteger(spread) && spread >= 0 && spread < Math.min(30_000, every / 10) + 1)
+        assert.ok(
+          Number.isInteger(spread) && spread >= 0 && spread < Math.min(30_000, every / 10) + 1
+        )
       }),
       { seed: 1 }
     )
@@ -56,7 +58,9 @@ describe('a timer at every replica', () => {
 
   it('is due at a different time at each node', () => {
     assert.ok(first >= 1_000 && first < 1_010)
-    const times = new Set(Array.from({ length: 50 }, (_, at) => dueAtReplica(`n${at}\nk`, beat, undefined)))
+    const times = new Set(
+      Array.from({ length: 50 }, (_, at) => dueAtReplica(`n${at}\nk`, beat, undefined))
+    )
     assert.ok(times.size > 5)
   })
 
@@ -101,12 +105,19 @@ describe('the timers of several versions', () => {
     const local = packLocal(life('0'), null, new Map([['r', replica]]))
     assert.equal(dueTimesOf('A', 'k', { siblings, local }).replica, replica + 1_000)
     const another = packLocal(life('1'), null, new Map([['r', replica]]))
-    assert.equal(dueTimesOf('A', 'k', { siblings, local: another }).replica, replica, 'of another life')
+    assert.equal(
+      dueTimesOf('A', 'k', { siblings, local: another }).replica,
+      replica,
+      'of another life'
+    )
   })
 
   it('are absent for a deleted object, and for one without timers', () => {
     assert.deepEqual(dueTimesOf('A', 'k', { ...record('{a1} a1=†'), local: null }), {})
-    assert.equal(earliestDue(dueTimesOf('A', 'k', { ...record('{a1} a1=x'), local: null })), undefined)
+    assert.equal(
+      earliestDue(dueTimesOf('A', 'k', { ...record('{a1} a1=x'), local: null })),
+      undefined
+    )
   })
 })
 
@@ -133,7 +144,9 @@ describe('timers on the disk', () => {
         code: 'RECORD_INVALID'
       })
     const many = Array.from({ length: 17 }, (_, at) => timer(`t${at}`, 5))
-    assert.throws(() => decodeRecord(encodeRecord(timed('{a1} a1=x', many))), { code: 'RECORD_INVALID' })
+    assert.throws(() => decodeRecord(encodeRecord(timed('{a1} a1=x', many))), {
+      code: 'RECORD_INVALID'
+    })
   })
 
   it('ticks are stored with the state of the replica, or without one', () => {
@@ -148,11 +161,15 @@ describe('timers on the disk', () => {
     assert.deepEqual(unpackTicks(lives, packed), ticks)
     assert.equal(unpackLocal(lives, packLocal(life('7'), null, ticks)), null)
     assert.deepEqual(unpackTicks([life('1')], packed), new Map())
-    for (let bytes = 0; bytes < packed.length; bytes++) unpackTicks(lives, packed.subarray(0, bytes))
+    for (let bytes = 0; bytes < packed.length; bytes++)
+      unpackTicks(lives, packed.subarray(0, bytes))
   })
 
   it('are stored in the order of time', async () => {
-    const timers = fc.record({ due: fc.integer({ min: 0, max: 2 ** 48 }), key: fc.string({ minLength: 1 }) })
+    const timers = fc.record({
+      due: fc.integer({ min: 0, max: 2 ** 48 }),
+      key: fc.string({ minLength: 1 })
+    })
     await fc.assert(
       fc.property(timers, timers, (a, b) => {
         fc.pre(a.key.isWellFormed() && b.key.isWellFormed())

@@ -10,13 +10,26 @@ import { values } from './arbitraries.ts'
 describe('encodeValue and decodeValue', () => {
   it('decode what was encoded', async () => {
     await fc.assert(
-      fc.property(values, (value) => assert.deepStrictEqual(decodeValue(encodeValue(value)), value)),
+      fc.property(values, (value) =>
+        assert.deepStrictEqual(decodeValue(encodeValue(value)), value)
+      ),
       { seed: 21, numRuns: 500 }
     )
   })
 
   it('a bigint stays a bigint and a number a number, however large', () => {
-    for (const value of [0n, 5n, -1n, -5n, 2n ** 64n, -(2n ** 64n) - 1n, 2 ** 53, -(2 ** 60), 1e300, 0.1]) {
+    for (const value of [
+      0n,
+      5n,
+      -1n,
+      -5n,
+      2n ** 64n,
+      -(2n ** 64n) - 1n,
+      2 ** 53,
+      -(2 ** 60),
+      1e300,
+      0.1
+    ]) {
       assert.equal(decodeValue(encodeValue(value)), value)
     }
   })
@@ -32,7 +45,11 @@ describe('encodeValue and decodeValue', () => {
 
   it('bytes and texts of any length are encoded like another encoder does it', () => {
     for (const length of [0, 1, 23, 24, 63, 64, 65, 255, 256, 1_000, 65_535, 65_536]) {
-      for (const value of ['x'.repeat(length), 'ü'.repeat(length), new Uint8Array(length).fill(7)]) {
+      for (const value of [
+        'x'.repeat(length),
+        'ü'.repeat(length),
+        new Uint8Array(length).fill(7)
+      ]) {
         const bytes = encodeValue(value, 'it', 200_000)
         assert.deepEqual(new Uint8Array(bytes), new Uint8Array(encode(value)))
         assert.deepStrictEqual(decodeValue(bytes, 'it', 200_000), value)
@@ -65,7 +82,10 @@ describe('encodeValue and decodeValue', () => {
     assert.equal(hex(new Date('2013-03-21T20:04:00Z')), 'c11a514b67b0')
     assert.equal(hex(new Date('2013-03-21T20:04:00.5Z')), 'c1fb41d452d9ec200000')
     assert.equal(hex(new Set([2, 1])), 'd90102820201')
-    assert.equal(hex(new Map<unknown, unknown>().set(2, 1).set([], 0).set([], 0)), 'd90103a3020180008000')
+    assert.equal(
+      hex(new Map<unknown, unknown>().set(2, 1).set([], 0).set([], 0)),
+      'd90103a3020180008000'
+    )
   })
 
   it('every date keeps its millisecond', async () => {
@@ -139,7 +159,9 @@ describe('encodeValue refuses', () => {
   })
 
   it('the error names what was encoded', () => {
-    assert.throws(() => encodeValue(undefined, 'the payload'), { message: /^the payload is undefined/ })
+    assert.throws(() => encodeValue(undefined, 'the payload'), {
+      message: /^the payload is undefined/
+    })
   })
 })
 
@@ -165,7 +187,10 @@ describe('values: the size', () => {
       const value = new Uint8Array(length).fill(length)
       const bytes = encodeValue(value, 'the value', PLAIN_VALUE_BYTES)
       assert.equal(Buffer.compare(bytes, encode(value)), 0, `${length} bytes`)
-      assert.equal(Buffer.compare(decodeValue(bytes, 'it', PLAIN_VALUE_BYTES) as Uint8Array, value), 0)
+      assert.equal(
+        Buffer.compare(decodeValue(bytes, 'it', PLAIN_VALUE_BYTES) as Uint8Array, value),
+        0
+      )
     }
   })
 

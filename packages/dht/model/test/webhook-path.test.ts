@@ -45,11 +45,16 @@ test('an allowed path stays below its destination, however often a server decode
     ':',
     'a'
   ]
-  const paths = fc.array(fc.constantFrom(...pieces), { maxLength: 8 }).map((parts) => parts.join(''))
+  const paths = fc
+    .array(fc.constantFrom(...pieces), { maxLength: 8 })
+    .map((parts) => parts.join(''))
   const property = fc.property(paths, (path) => {
     const url = urlOf(DESTINATION, path)
     fc.pre(typeof url !== 'string')
-    assert.deepEqual([url.origin, url.hash, url.searchParams.getAll('key')], [DESTINATION.origin, '', ['k']])
+    assert.deepEqual(
+      [url.origin, url.hash, url.searchParams.getAll('key')],
+      [DESTINATION.origin, '', ['k']]
+    )
     for (let [seen, left] = [url.pathname, 4]; left > 0; seen = percentDecoded(seen), left--) {
       const lenient = seen
         .normalize('NFKC')

@@ -11,7 +11,18 @@ import { dot, record, vector } from './words.ts'
 
 describe('parts', () => {
   it('integers have seven bits in each byte', () => {
-    const sizes = [0, 127, 128, 2 ** 14 - 1, 2 ** 14, 2 ** 31, 2 ** 32, 2 ** 49 - 1, 2 ** 49, 2 ** 53 - 1]
+    const sizes = [
+      0,
+      127,
+      128,
+      2 ** 14 - 1,
+      2 ** 14,
+      2 ** 31,
+      2 ** 32,
+      2 ** 49 - 1,
+      2 ** 49,
+      2 ** 53 - 1
+    ]
     const to = new Writer()
     for (const number of sizes) to.varint(number)
     const bytes = to.copied()
@@ -72,8 +83,13 @@ describe('parts', () => {
     it(`${what} is refused`, () => assert.throws(() => read(new Reader(hex(bytes))), /it |flags/))
 
   it('cached texts and actors are never confused with others', () => {
-    const texts = Array.from({ length: 20_000 }, (_, at) => `${at % 7 === 0 ? 'ü' : ''}${at.toString(36)}`)
-    const actors = Array.from({ length: 5_000 }, (_, at) => (at * 2 ** 20).toString(16).padStart(16, '0'))
+    const texts = Array.from(
+      { length: 20_000 },
+      (_, at) => `${at % 7 === 0 ? 'ü' : ''}${at.toString(36)}`
+    )
+    const actors = Array.from({ length: 5_000 }, (_, at) =>
+      (at * 2 ** 20).toString(16).padStart(16, '0')
+    )
     const to = new Writer()
     for (const text of [...texts, ...texts.toReversed()]) to.text(text)
     for (const actor of [...actors, ...actors.toReversed()]) to.hex(actor, 16)
@@ -91,7 +107,10 @@ describe('parts', () => {
 
 describe('messages in one slab', () => {
   it('do not change each other, whatever their lengths are', async () => {
-    const lengths = fc.array(fc.oneof(fc.nat(300), fc.nat(100_000)), { minLength: 20, maxLength: 60 })
+    const lengths = fc.array(fc.oneof(fc.nat(300), fc.nat(100_000)), {
+      minLength: 20,
+      maxLength: 60
+    })
     await fc.assert(
       fc.property(lengths, (all) => {
         const messages = all.map((length, id): Message => {
@@ -116,7 +135,13 @@ describe('messages in one slab', () => {
   })
 
   it('share no memory with what was decoded from them', () => {
-    const message: Message = { type: 'reply', id: 1, key: 'k', capability: 'c', data: new Uint8Array(100) }
+    const message: Message = {
+      type: 'reply',
+      id: 1,
+      key: 'k',
+      capability: 'c',
+      data: new Uint8Array(100)
+    }
     const bytes = encodeMessage(message)
     const found = decodeMessage(bytes)
     bytes.fill(9)
@@ -140,7 +165,11 @@ describe('golden bytes', () => {
     ['stored', { type: 'stored', id: 300 }, '09 ac02'],
     ['read', { type: 'read', id: 1, key: 'k' }, '06 01 00 01 6b'],
     ['same', { type: 'same', id: 1 }, '25 01'],
-    ['read of a key in two bytes', { type: 'read', id: 1, key: 'ü', background: true }, '06 01 01 02 c3bc'],
+    [
+      'read of a key in two bytes',
+      { type: 'read', id: 1, key: 'ü', background: true },
+      '06 01 01 02 c3bc'
+    ],
     [
       'get',
       { type: 'request', id: 2, request: { op: 'get', key: 'k' }, caller: { id: 'A' } },
@@ -159,7 +188,12 @@ describe('golden bytes', () => {
       'delete on a condition',
       {
         ...{ type: 'request', id: 2, caller: { id: 'A' } },
-        request: { op: 'delete', key: 'k', context: vector('a1'), conditions: { match: [vector('a2')] } }
+        request: {
+          op: 'delete',
+          key: 'k',
+          context: vector('a1'),
+          conditions: { match: [vector('a2')] }
+        }
       },
       `01 02 42 01 6b 02 01 ${A} 01 03 0c 01 01 01 ${A} 02 00 00 01 41`
     ],
@@ -178,7 +212,11 @@ describe('golden bytes', () => {
     ],
     [
       'failure',
-      { type: 'failed', id: 2, failure: { code: 'BUSY', message: '', details: { need: 2, why: 'x' } } },
+      {
+        type: 'failed',
+        id: 2,
+        failure: { code: 'BUSY', message: '', details: { need: 2, why: 'x' } }
+      },
       '0a 02 04 42555359 00 03 04 6e656564 01 4000000000000000 03 776879 00 01 78'
     ],
     [
@@ -200,7 +238,10 @@ describe('golden bytes', () => {
       `00 15 ${A} 02 ${'77'.repeat(8)} 00 02 6178`,
       '00 06 2f2f20676574 01 05 6f6e476574 050303 f403'
     ]
-    assert.equal(Buffer.from(encodeRecord(found)).toString('hex'), bytes.join('').replaceAll(' ', ''))
+    assert.equal(
+      Buffer.from(encodeRecord(found)).toString('hex'),
+      bytes.join('').replaceAll(' ', '')
+    )
     assert.deepEqual(decodeRecord(encodeRecord(found)), found)
   })
 })

@@ -3,7 +3,14 @@
 import { memoize } from '@halley/model'
 import type { PeerId, Transport } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { CODE_IP4, CODE_P2P, CODE_TCP, isMultiaddr, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import {
+  CODE_IP4,
+  CODE_P2P,
+  CODE_TCP,
+  isMultiaddr,
+  type Multiaddr,
+  multiaddr
+} from '@multiformats/multiaddr'
 import { messageOf, NetworkError } from './errors.ts'
 
 /**
@@ -103,10 +110,15 @@ export function requireDialable(
   const canDial = (address: Multiaddr): boolean => {
     const first = firstHopOf(address)
     // libp2p replaces a /dnsaddr by the addresses that DNS has for it.
-    return namesIn(first)[0] === 'dnsaddr' || transports.some((one) => one.dialFilter([first]).length > 0)
+    return (
+      namesIn(first)[0] === 'dnsaddr' ||
+      transports.some((one) => one.dialFilter([first]).length > 0)
+    )
   }
   const hasUsable = addresses.some(canDial)
-  const dialable = addresses.filter((one) => canDial(one) || (hasUsable && namesIn(one)[1] === 'tcp'))
+  const dialable = addresses.filter(
+    (one) => canDial(one) || (hasUsable && namesIn(one)[1] === 'tcp')
+  )
   for (const address of addresses) {
     const peer = peerOf(address)
     if (!dialable.some((one) => one === address || peer?.equals(peerOf(one))))
@@ -145,10 +157,14 @@ const ADDRESS_CHARACTERS = 400
  */
 export function peerAddresses(named: readonly unknown[]): Multiaddr[] {
   return named.flatMap((one) => {
-    if (typeof one === 'string') return one.length > ADDRESS_CHARACTERS ? [] : (usableText(one) ?? [])
+    if (typeof one === 'string')
+      return one.length > ADDRESS_CHARACTERS ? [] : (usableText(one) ?? [])
     try {
-      const given = one instanceof Uint8Array && one.length <= ADDRESS_CHARACTERS ? multiaddr(one) : one
-      return isMultiaddr(given) ? peerAddresses([`${given}`]).filter((read) => read.equals(given)) : []
+      const given =
+        one instanceof Uint8Array && one.length <= ADDRESS_CHARACTERS ? multiaddr(one) : one
+      return isMultiaddr(given)
+        ? peerAddresses([`${given}`]).filter((read) => read.equals(given))
+        : []
     } catch {
       // The peer may have a transport that this version of libp2p does not know.
       return []
@@ -184,8 +200,10 @@ const storedForm = memoize(64, (text: string): Multiaddr | undefined => {
   try {
     const given = parsedAddress(text)
     const stored = multiaddr(given.bytes)
-    for (const { code, value } of stored.getComponents()) if (code === CODE_P2P) peerIdFromString(value!)
-    const isSame = namesIn(stored).join() === namesIn(given).join() && multiaddr(`${stored}`).equals(given)
+    for (const { code, value } of stored.getComponents())
+      if (code === CODE_P2P) peerIdFromString(value!)
+    const isSame =
+      namesIn(stored).join() === namesIn(given).join() && multiaddr(`${stored}`).equals(given)
     return isSame && !isUnix(stored) ? stored : undefined
   } catch {
     return undefined

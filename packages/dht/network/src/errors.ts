@@ -17,7 +17,8 @@ export const NETWORK_ERRORS = {
     advice: 'Choose an address of this machine, and a port that this user may bind.'
   },
   BAD_MULTIADDR: {
-    means: 'an address is not a multiaddr, or no transport of the node can use it; details: address',
+    means:
+      'an address is not a multiaddr, or no transport of the node can use it; details: address',
     advice:
       'Write it like `/ip4/10.0.0.1/tcp/4001` or `/dns4/example.org/tcp/443/wss`, with `/p2p/…` at the end for a node to join.'
   },
@@ -27,7 +28,8 @@ export const NETWORK_ERRORS = {
     advice: 'The message says what is allowed.'
   },
   SERVICE_FAILED: {
-    means: 'a libp2p service of the program threw while the node started or stopped; details: service',
+    means:
+      'a libp2p service of the program threw while the node started or stopped; details: service',
     advice: 'The message names the service and its error. The node has closed everything.'
   },
   IDENTITY_INVALID: {
@@ -50,7 +52,8 @@ export const NETWORK_ERRORS = {
     retry: true
   },
   PROTOCOL_VIOLATED: {
-    means: 'another node sent an invalid message, or one that could not be handled; details: peer, protocol',
+    means:
+      'another node sent an invalid message, or one that could not be handled; details: peer, protocol',
     advice: 'Nothing: the node closes that connection.'
   },
   UNREACHABLE: {

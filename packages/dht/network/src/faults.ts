@@ -57,7 +57,11 @@ function isFault(error: Error): boolean {
  * The stream's reader must already be attached, or be attached without an intervening `await`: a stream that has any listener buffers
  * nothing.
  */
-export function limitBytes(stream: MessageStream, max: number, counts = (): boolean => true): () => void {
+export function limitBytes(
+  stream: MessageStream,
+  max: number,
+  counts = (): boolean => true
+): () => void {
   let bytes = 0
   const count = ({ data }: StreamMessageEvent): void => {
     if (counts()) bytes += data.byteLength

@@ -66,7 +66,11 @@ async function readIdentity(path: string): Promise<Identity | undefined> {
  * Writes an identity to a new file. Returns false if the file exists: an identity is never overwritten.
  * @param hardLink creates a hard link; tests replace it
  */
-export async function saveIdentity(path: string, identity: Identity, hardLink = link): Promise<boolean> {
+export async function saveIdentity(
+  path: string,
+  identity: Identity,
+  hardLink = link
+): Promise<boolean> {
   const draft = `${path}.${randomBytes(6).toString('hex')}`
   const create = async (file: string): Promise<void> => {
     try {
@@ -109,7 +113,8 @@ export function parsePrivateKey(bytes: Uint8Array): PrivateKey {
     throw invalid(`not a libp2p private key: ${messageOf(error)}`, {}, error)
   }
   const { type } = key
-  if (type !== 'Ed25519') throw invalid(`a node needs an Ed25519 key, this one is ${type}`, { type })
+  if (type !== 'Ed25519')
+    throw invalid(`a node needs an Ed25519 key, this one is ${type}`, { type })
   // libp2p does not check the stored public key. With a damaged one, no other node would accept this node's signatures.
   const derived = createPublicKey(ed25519(key.raw.subarray(0, 32))).export({ format: 'jwk' }).x
   if (Buffer.from(key.publicKey.raw).toString('base64url') !== derived)

@@ -28,7 +28,9 @@ export function canonicalIp(ip: string): string {
   // A dual-stack tracker sees this spelling with every packet, so it skips the parser.
   if (/^::ffff:\d+\.[\d.]+$/.test(ip)) return ip.slice('::ffff:'.length)
   const address = parseIpv6(ip)
-  return address.isIPv4MappedAddress() ? address.toIPv4Address().toString() : address.toRFC5952String()
+  return address.isIPv4MappedAddress()
+    ? address.toIPv4Address().toString()
+    : address.toRFC5952String()
 }
 
 /** The family of a valid address, as a `BlockList` names it. */
@@ -43,7 +45,10 @@ export type IsProxy = (address: string | undefined) => boolean
  * @param listed addresses, and ranges such as 10.0.0.0/8
  * @param invalid makes the error that is thrown for an entry that is neither
  */
-export function listedProxies(listed: readonly string[], invalid: (entry: string) => Error): IsProxy {
+export function listedProxies(
+  listed: readonly string[],
+  invalid: (entry: string) => Error
+): IsProxy {
   if (listed.length === 0) return () => false
   const ranges = new BlockList()
   for (const entry of listed) {

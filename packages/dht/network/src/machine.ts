@@ -35,7 +35,10 @@ const LIMIT_MS = 1_000
 
 /** Only Linux has this file. */
 const readLimit = withLastAnswer(
-  () => Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Infinity),
+  () =>
+    Number(
+      /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Infinity
+    ),
   Infinity
 )
 

@@ -9,11 +9,23 @@
 //     datagrams/ lookups by UDP, which need no connection
 
 import { every, steadyMs } from '@halley/clock'
-import { ALWAYS_HOME, type ClosestOptions, OwnRole, type RoleOptions, Roster } from '@halley/membership'
+import {
+  ALWAYS_HOME,
+  type ClosestOptions,
+  OwnRole,
+  type RoleOptions,
+  Roster
+} from '@halley/membership'
 import { defined, type Neighbour } from '@halley/model'
 import type { Connection, PrivateKey } from '@libp2p/interface'
 import { CODE_P2P } from '@multiformats/multiaddr'
-import { parseAddress, peerOf, requireDialable, requireListenable, webSocketOf } from './addresses.ts'
+import {
+  parseAddress,
+  peerOf,
+  requireDialable,
+  requireListenable,
+  webSocketOf
+} from './addresses.ts'
 import { AccessControl } from './cluster/access-control.ts'
 import type { ClusterOptions } from './cluster/greeting.ts'
 import type { AccessEvents } from './cluster/parts.ts'
@@ -299,7 +311,10 @@ class Libp2pNetwork implements Network {
     directory.roster = this.#roster
     this.#dialBack = dialBack
     this.#reachability = reachability
-    const limits = { connections: tuning.relayConnections, bytesPerSecond: tuning.relayBytesPerSecond }
+    const limits = {
+      connections: tuning.relayConnections,
+      bytesPerSecond: tuning.relayBytesPerSecond
+    }
     this.#bridges = new Bridges(host, this.#roster)
     this.#relay = new Relay(
       limits,
@@ -317,7 +332,8 @@ class Libp2pNetwork implements Network {
     }
     this.#access = new AccessControl(host, tuning, accessEvents, this.#role, agent, cluster)
     inbound.watch(host, this.#access)
-    const probe = cluster?.probe && new Probe(cluster.probe, (to, frame) => this.#links.send(to, frame))
+    const probe =
+      cluster?.probe && new Probe(cluster.probe, (to, frame) => this.#links.send(to, frame))
     const pauses: Pauses = new Pauses({
       addressesOf: (peer) => this.#roster.get(peer)?.addresses ?? [],
       onPaused: (peer) => {
@@ -354,7 +370,9 @@ class Libp2pNetwork implements Network {
       homes: () => this.#presence.connected().filter((peer) => this.#roster.has(peer)),
       // Members of a ring keep idle connections, because they watch each other. So does an unreachable node, which peers could redial only by a relay.
       mayPart: (peer) =>
-        cluster?.placement === 'xor' && this.#presence.mayPart(peer) && !reachability.dependsOn(peer)
+        cluster?.placement === 'xor' &&
+        this.#presence.mayPart(peer) &&
+        !reachability.dependsOn(peer)
     })
     const slowLines: SlowLines = new SlowLines(host, {
       send: (peer, frame) => this.#links.send(peer, frame),
@@ -432,7 +450,8 @@ class Libp2pNetwork implements Network {
     )
     const shared = { roster: this.#roster, table: routingTableOf(dht), presence: this.#presence }
     this.#udp = new UdpPorts({
-      answer: (packet, from) => answerToSee(packet, from) ?? this.#datagrams?.answer(packet, from.host),
+      answer: (packet, from) =>
+        answerToSee(packet, from) ?? this.#datagrams?.answer(packet, from.host),
       onTaken: (...port) => events.onUdpPortTaken?.(...port),
       onFault: (error) => host.logger.forComponent('halley:datagrams').error('%e', error)
     })
@@ -461,7 +480,9 @@ class Libp2pNetwork implements Network {
       onProgress: () => this.#wakeWatchers(),
       rangeOf: (peer) =>
         bound?.rangeOf(
-          host.getConnections(parsedPeerId(peer)).map(farEndOf)[0] ?? this.#roster.get(peer)?.udpAddress ?? ''
+          host.getConnections(parsedPeerId(peer)).map(farEndOf)[0] ??
+            this.#roster.get(peer)?.udpAddress ??
+            ''
         ),
       ask: (peer, ...request) => {
         this.#idle.use(peer)
@@ -526,7 +547,11 @@ class Libp2pNetwork implements Network {
     await this.#access.guard()
     const host = this.#host
     const few = streamLimit(STREAMS_PER_CONNECTION)
-    await host.handle([HALLEY_PROTOCOL, LARGE_PROTOCOL], (...from) => this.#links.accept(...from), few)
+    await host.handle(
+      [HALLEY_PROTOCOL, LARGE_PROTOCOL],
+      (...from) => this.#links.accept(...from),
+      few
+    )
     await host.handle(
       DIAL_BACK_PROTOCOL,
       (...from) => this.#dialBack.accept(host, ...from, this.#reachability.invitations),
@@ -545,7 +570,11 @@ class Libp2pNetwork implements Network {
    * Opens the UDP ports: for lookups beside each plain TCP port, and beside the first port of each IP version so that peers can learn
    * their addresses for hole punching. That of IPv4 is also the one for UPnP.
    */
-  async openPorts(listen: readonly string[], ports: readonly number[], upnp: boolean): Promise<void> {
+  async openPorts(
+    listen: readonly string[],
+    ports: readonly number[],
+    upnp: boolean
+  ): Promise<void> {
     const served = new Set<IpFamily>()
     for (const [at, address] of listen.entries()) {
       const resolved = await withoutName(address, this.#events)
@@ -558,7 +587,9 @@ class Libp2pNetwork implements Network {
         await this.#udp.add({ host, port })
       if (!isForNat || !upnp || family === 'IPv6') continue
       const isWebSocket = webSocketOf(address) !== undefined
-      this.#upnp = new Upnp(port, (outer) => this.#reachability.forwarded({ port: outer, isWebSocket }))
+      this.#upnp = new Upnp(port, (outer) =>
+        this.#reachability.forwarded({ port: outer, isWebSocket })
+      )
       void this.#upnp.open()
     }
   }
@@ -583,7 +614,8 @@ class Libp2pNetwork implements Network {
       resolve()
     }, joinTimeoutMs)
     // The nodes of the previous run may be gone. So the start waits longer only if one is there, or if the operator has named others.
-    const isAlone = (): boolean => !this.hasReachedAddress && this.#host.getConnections().length === 0
+    const isAlone = (): boolean =>
+      !this.hasReachedAddress && this.#host.getConnections().length === 0
     const alone = setTimeout(() => bootstrap.length === 0 && isAlone() && resolve(), REJOIN_MS)
     this.#presence.keepDialingBootstrap(bootstrap)
     for (const [peer, addresses] of lost) this.#directory.learn(peer, addresses)
@@ -646,9 +678,16 @@ class Libp2pNetwork implements Network {
         relayed: relayed || undefined,
         rttMs: rtts.get(id)
       })
-      return { id, addresses, connected: (connected && !this.#presence.isPaused(id)) || idle, ...optional }
+      return {
+        id,
+        addresses,
+        connected: (connected && !this.#presence.isPaused(id)) || idle,
+        ...optional
+      }
     }
-    const inRoster = [...this.#roster.all()].map((peer) => view(peer.id, peer.addresses, peer.connected))
+    const inRoster = [...this.#roster.all()].map((peer) =>
+      view(peer.id, peer.addresses, peer.connected)
+    )
     const others = this.#presence.connected().filter((id) => !this.#roster.has(id))
     const roleOf = (id: NodeId) => this.#presence.isVisitor(id) && { visitor: true as const }
     return [...inRoster, ...others.map((id) => ({ ...view(id, [], true), ...roleOf(id) }))]
@@ -706,7 +745,8 @@ class Libp2pNetwork implements Network {
   get unmet(): number {
     // The network behind a silent bootstrap address may have all the data, if the nodes that have answered have none.
     const awaitsNetwork =
-      this.#presence.awaitsBootstrap && [...this.#roster.all()].every(({ metAs }) => metAs === 'empty')
+      this.#presence.awaitsBootstrap &&
+      [...this.#roster.all()].every(({ metAs }) => metAs === 'empty')
     if (!awaitsNetwork) return this.#overlay.core.unmet
     return this.#presence.hasMetBootstrap ? BUCKET_SIZE : Number.POSITIVE_INFINITY
   }
@@ -737,7 +777,8 @@ class Libp2pNetwork implements Network {
   #dialDiscovered(): void {
     this.#host.addEventListener('peer:discovery', ({ detail }) => {
       // libp2p reports each node only once, so the redialer continues until it answers.
-      if (this.#presence.connected().length < BUCKET_SIZE) this.#presence.redial([detail.id.toString()])
+      if (this.#presence.connected().length < BUCKET_SIZE)
+        this.#presence.redial([detail.id.toString()])
     })
   }
 }

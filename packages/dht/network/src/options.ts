@@ -52,7 +52,9 @@ export type NetworkOptionName = keyof typeof NETWORK_OPTIONS
 export type NetworkTuning = Record<NetworkOptionName, number>
 
 /** Fills in the defaults. @throws NetworkError BAD_OPTION if a value is out of bounds */
-export function tuned(given: Partial<Record<NetworkOptionName, number | undefined>>): NetworkTuning {
+export function tuned(
+  given: Partial<Record<NetworkOptionName, number | undefined>>
+): NetworkTuning {
   const tuning = {} as NetworkTuning
   for (const name of Object.keys(NETWORK_OPTIONS) as NetworkOptionName[]) {
     const value = given[name] ?? NETWORK_OPTIONS[name].default

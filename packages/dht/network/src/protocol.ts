@@ -49,7 +49,10 @@ export const STREAMS_PER_CONNECTION = 4
  * Options for the handler of a protocol: the limit on streams per connection, in each direction. Once a protocol has a handler, libp2p
  * ignores the limit that `newStream` is given, and allows 64 outbound streams unless the handler says otherwise.
  */
-export function streamLimit(streams: number): { maxInboundStreams: number; maxOutboundStreams: number } {
+export function streamLimit(streams: number): {
+  maxInboundStreams: number
+  maxOutboundStreams: number
+} {
   return { maxInboundStreams: streams, maxOutboundStreams: streams }
 }
 
@@ -96,7 +99,9 @@ export const HALLEY_PROTOCOLS: ReadonlySet<string> = new Set([
 
 /** Whether every node speaks the protocol. Any other belongs to the program that runs the node. */
 export function isOwnProtocol(protocol: string): boolean {
-  return HALLEY_PROTOCOLS.has(protocol) || OPEN_PROTOCOLS.has(protocol) || protocol === PING_PROTOCOL
+  return (
+    HALLEY_PROTOCOLS.has(protocol) || OPEN_PROTOCOLS.has(protocol) || protocol === PING_PROTOCOL
+  )
 }
 
 /** A stream has no protocol until its two ends have agreed on one. */

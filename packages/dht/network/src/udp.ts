@@ -106,8 +106,11 @@ async function openAtEachAddress(
   const sockets = new Map<string | undefined, UdpListener>()
   const lastAsked = options.remembers ? new LruMap<string, string>(REMEMBERED) : undefined
   const followAddresses = async () => {
-    const ips = ownAddresses().filter((ip) => isIP(ip) === isIP(local.ip) || (isDualStack && isIP(ip) === 4))
-    for (const [ip, socket] of sockets) if (!ips.includes(ip!) && sockets.delete(ip)) await socket.close()
+    const ips = ownAddresses().filter(
+      (ip) => isIP(ip) === isIP(local.ip) || (isDualStack && isIP(ip) === 4)
+    )
+    for (const [ip, socket] of sockets)
+      if (!ips.includes(ip!) && sockets.delete(ip)) await socket.close()
     for (const ip of ips) {
       if (sockets.has(ip)) continue
       const receivedHere: UdpReceiver = (packet, from) => {
@@ -129,7 +132,11 @@ async function openAtEachAddress(
   return {
     local,
     send: (packet, to, onSent) =>
-      (sockets.get(to.via ?? lastAsked?.get(`${to.ip} ${to.port}`)) ?? wildcard).send(packet, to, onSent),
+      (sockets.get(to.via ?? lastAsked?.get(`${to.ip} ${to.port}`)) ?? wildcard).send(
+        packet,
+        to,
+        onSent
+      ),
     limitQueue: (packets) => {
       for (const socket of [wildcard, ...sockets.values()]) socket.limitQueue?.(packets)
     },

@@ -8,7 +8,9 @@ import { nodePosition } from '../src/overlay/nearest.ts'
 /** Nodes that share exactly this many bits with the node `self`. */
 function nodesAt(bits: number): string[] {
   const all = Array.from({ length: 100 }, (_, at) => `node ${at}`)
-  return all.filter((id) => sharedPrefixBits(nodePosition('self'), nodePosition(id)) === bits).slice(0, 5)
+  return all
+    .filter((id) => sharedPrefixBits(nodePosition('self'), nodePosition(id)) === bits)
+    .slice(0, 5)
 }
 
 function admitted(

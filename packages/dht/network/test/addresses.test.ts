@@ -17,7 +17,8 @@ const RELAYED = `/ip4/203.0.113.7/tcp/1/p2p/${ID}/p2p-circuit`
 
 test('an address may have spaces or the end of a line behind it', () => {
   const address = '/ip4/127.0.0.1/tcp/4001'
-  for (const end of ['\n', '\r\n', ' ']) assert.equal(parseAddress(address + end).toString(), address)
+  for (const end of ['\n', '\r\n', ' '])
+    assert.equal(parseAddress(address + end).toString(), address)
 })
 
 test('a WebSocket address names a host, a port, and whether it has TLS', () => {
@@ -29,7 +30,10 @@ test('a WebSocket address names a host, a port, and whether it has TLS', () => {
       { family: 4 }
     ],
     ['/ip6/fd00::1/tcp/443/ws', { host: 'fd00::1', family: 6, isSecure: false }],
-    ['/ip4/10.0.0.1/tcp/443/tls/sni/a.example/ws', { host: '10.0.0.1', family: 4, serverName: 'a.example' }]
+    [
+      '/ip4/10.0.0.1/tcp/443/tls/sni/a.example/ws',
+      { host: '10.0.0.1', family: 4, serverName: 'a.example' }
+    ]
   ] as const)
     assert.deepEqual(webSocketOf(address), { ...plain, ...differences })
 })
@@ -49,12 +53,20 @@ test('a peer’s address is usable as text, as bytes and parsed, unless it is od
   ])
     assert.deepEqual(peerAddresses(formsOf(text)).map(String), [text, text, text])
   const unstorable = ['/unix/socket', '/ip4/127.0.0.1/ipcidr/999', '/ip4/127.0.0.1/tcp/1/p2p/1111']
-  const storable = [`/p2p/${ID}/p2p-circuit`, `/dns/${'x'.repeat(390)}/tcp/1`, '/dns/a\nb/tcp/1', '/']
+  const storable = [
+    `/p2p/${ID}/p2p-circuit`,
+    `/dns/${'x'.repeat(390)}/tcp/1`,
+    '/dns/a\nb/tcp/1',
+    '/'
+  ]
   assert.deepEqual(peerAddresses([...unstorable, ...storable].flatMap(formsOf)), [])
   const stored = [...unstorable, ...storable].filter((text) => isStorable(multiaddr(text)))
   assert.deepEqual(stored, storable)
   // The bytes of a name with slashes, and text whose last value becomes the bytes of /tls.
-  const disguised = [Uint8Array.of(53, 7, ...Buffer.from('a/tcp/1')), `/ip4/127.0.0.1/ipcidr/${0x08c003}`]
+  const disguised = [
+    Uint8Array.of(53, 7, ...Buffer.from('a/tcp/1')),
+    `/ip4/127.0.0.1/ipcidr/${0x08c003}`
+  ]
   assert.deepEqual(peerAddresses([...disguised, '/new/1', null, 7, [RELAYED], {}]), [])
   assert.equal(isStorable(multiaddr(disguised[0])), false)
 })
@@ -62,7 +74,18 @@ test('a peer’s address is usable as text, as bytes and parsed, unless it is od
 test('libp2p can store, sort and extend every usable address', async () => {
   const names =
     'ip4 ip6 ip6zone ipcidr dns dnsaddr tcp udp unix p2p onion3 garlic32 sni certhash http-path memory'
-  const values = ['127.0.0.1', '::FFFF:1.2.3.4', 'fd00:0::1', '080', '999', '-1', '%2F', '%', 'uEiA', ID]
+  const values = [
+    '127.0.0.1',
+    '::FFFF:1.2.3.4',
+    'fd00:0::1',
+    '080',
+    '999',
+    '-1',
+    '%2F',
+    '%',
+    'uEiA',
+    ID
+  ]
   const part = fc.oneof(
     fc.constantFrom('/ws', '/p2p-circuit', '/ip4/10.0.0.1', '/tcp/1'),
     fc

@@ -56,7 +56,8 @@ test('others learn the announced addresses, and no other, whoever dialled whom',
   })
   await atB.until('B knows where A is', () => addressesOf(b, a.self).length > 0)
   for (const node of [b, c])
-    for (const address of addressesOf(node, a.self)) assert.equal(address.replace(/\/p2p\/.*/, ''), outside)
+    for (const address of addressesOf(node, a.self))
+      assert.equal(address.replace(/\/p2p\/.*/, ''), outside)
   assert.ok(addressesOf(c, a.self).length > 0, 'C knows where A is')
 })
 
@@ -77,7 +78,10 @@ test('a public address is advertised if `listen` names it, and not for a wildcar
   }
   const named = await startHost(t, { transports: [pretending], listen: [address] })
   assert.deepEqual(named.getMultiaddrs().map(String), [`${address}/p2p/${named.peerId}`])
-  const wildcard = await startHost(t, { transports: [pretending], listen: ['/ip4/0.0.0.0/tcp/4001'] })
+  const wildcard = await startHost(t, {
+    transports: [pretending],
+    listen: ['/ip4/0.0.0.0/tcp/4001']
+  })
   assert.deepEqual(wildcard.getMultiaddrs(), [])
 })
 

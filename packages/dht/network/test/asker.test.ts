@@ -21,7 +21,11 @@ import { stopTime } from './time.ts'
 const LIMITED = { timeout: LIMIT_MS }
 const AS_TEST = { position: undefined! }
 const key = await generateKeyPair('Ed25519')
-const TERMS = { prologue: randomBytes(8), psk: randomBytes(32), staticKey: staticKeyOf(key.publicKey.raw) }
+const TERMS = {
+  prologue: randomBytes(8),
+  psk: randomBytes(32),
+  staticKey: staticKeyOf(key.publicKey.raw)
+}
 const reportOf = (pieces: number) => ({
   metAs: undefined,
   agent: '',

@@ -42,7 +42,9 @@ function answersOf(changed: Partial<Report> = {}, named: readonly PeerId[] = [])
   const peers = named.map((id) => encodePeer(id.toMultihash().bytes, [bytesOf(TCP)]))
   const nearest = encodeMessage(TYPES.findNode, undefined, peers)
   const report = { agent: AGENT, metAs: undefined, addresses: [bytesOf(TCP)], nearest, ...changed }
-  return Array.from({ length: piecesOf(encodeAnswer(report, 0)) }, (_, piece) => encodeAnswer(report, piece))
+  return Array.from({ length: piecesOf(encodeAnswer(report, 0)) }, (_, piece) =>
+    encodeAnswer(report, piece)
+  )
 }
 
 interface Arrival {
@@ -72,7 +74,8 @@ function setUp(t: TestContext, smallNetwork = 0) {
   })
   const host = {
     addEventListener() {},
-    getConnections: (id?: PeerId) => connections.filter(({ remotePeer }) => id?.equals(remotePeer) ?? true),
+    getConnections: (id?: PeerId) =>
+      connections.filter(({ remotePeer }) => id?.equals(remotePeer) ?? true),
     getMultiaddrs: () => world.own.map((one) => multiaddr(one))
   }
   const table = {
@@ -88,7 +91,9 @@ function setUp(t: TestContext, smallNetwork = 0) {
   } as never)
   const datagrams = new Datagrams({
     ...{ host, table, roster, named, presence, smallNetwork, privateKey: KEY.raw },
-    cluster: { whyOutdated: (agent: string) => (agent === 'halley/outdated' ? 'it is too old' : undefined) },
+    cluster: {
+      whyOutdated: (agent: string) => (agent === 'halley/outdated' ? 'it is too old' : undefined)
+    },
     credentials: () => ({ id: 'one', keys: [] }),
     asHome: () => ({ agent: AGENT }),
     onGrown: () => world.grown++
@@ -155,7 +160,11 @@ describe('the test of a home', () => {
       sent()
       connect(ANN, changed)
       await pass(0)
-      assert.deepEqual([udpOf(ANN), sent().length], [expected, expected ? 1 : 0], JSON.stringify(changed))
+      assert.deepEqual(
+        [udpOf(ANN), sent().length],
+        [expected, expected ? 1 : 0],
+        JSON.stringify(changed)
+      )
     }
   })
 
@@ -170,7 +179,10 @@ describe('the test of a home', () => {
     name(ANN)
     name(BEN, '/ip4/192.0.2.1/udp/1')
     assert.deepEqual([await isTested(ANN, 'outbound'), udpOf(ANN)], [false, UDP])
-    assert.deepEqual([await isTested(ANN, 'inbound'), await isTested(BEN, 'outbound')], [true, true])
+    assert.deepEqual(
+      [await isTested(ANN, 'inbound'), await isTested(BEN, 'outbound')],
+      [true, true]
+    )
     await ask(ANN)
     assert.equal(await isTested(ANN, 'outbound'), false)
     world.reply = () => undefined
@@ -245,7 +257,10 @@ describe('a question', () => {
     name(ANN, '/ip4/192.0.2.9/udp/1')
     world.reply = () => answersOf()
     await ask(ANN)
-    assert.deepEqual([world.told.splice(0), sent().at(-1)], [[`table ${TCP},${UDP}`], 'ask 192.0.2.1 4001'])
+    assert.deepEqual(
+      [world.told.splice(0), sent().at(-1)],
+      [[`table ${TCP},${UDP}`], 'ask 192.0.2.1 4001']
+    )
     const [agent, moved] = ['halley/later', '/ip4/192.0.2.1/tcp/1']
     world.reply = () => answersOf({ agent, addresses: [bytesOf(moved)] })
     await ask(ANN)
@@ -261,7 +276,12 @@ describe('a question', () => {
       { addresses: [bytesOf('/unix/a')] },
       { nearest: Uint8Array.of(255) }
     ]
-    for (const answers of [undefined, [], [Buffer.alloc(100, 255)], ...odd.map((one) => answersOf(one))]) {
+    for (const answers of [
+      undefined,
+      [],
+      [Buffer.alloc(100, 255)],
+      ...odd.map((one) => answersOf(one))
+    ]) {
       world.reply = () => answers
       assert.equal(await ask(ANN), undefined)
     }
@@ -310,7 +330,16 @@ describe('a question', () => {
     const steps: string[] = []
     t.mock.method(presence, 'reach', async () => void steps.push('dial'))
     const ask = async () => (steps.push('stream') ? [] : undefined)
-    const init = { roster, presence, table, datagrams, ask, stores: false, tuning: tuned({}), rangeOf() {} }
+    const init = {
+      roster,
+      presence,
+      table,
+      datagrams,
+      ask,
+      stores: false,
+      tuning: tuned({}),
+      rangeOf() {}
+    }
     const overlay = new Overlay(init as never)
     t.after(() => overlay.stop())
     const lookUp = async (reply: typeof world.reply) => {
@@ -375,8 +404,13 @@ it('a node lists its own addresses for its answers once in five seconds', async 
   const reported = () => {
     const staticKey = staticKeyOf(KEY.publicKey.raw)
     const terms = { prologue: prologueOf('one'), psk: new Uint8Array(32), staticKey }
-    const question = writeQuestion(terms, encodeQuestion({ piece: 0, position: new Uint8Array(32) }))
-    const answer = question.readAnswer(datagrams.answer(withHeader(terms, question.message), '192.0.2.9')!)
+    const question = writeQuestion(
+      terms,
+      encodeQuestion({ piece: 0, position: new Uint8Array(32) })
+    )
+    const answer = question.readAnswer(
+      datagrams.answer(withHeader(terms, question.message), '192.0.2.9')!
+    )
     return decodeAnswers([answer])?.addresses.map((bytes) => `${multiaddr(bytes)}`)
   }
   assert.deepEqual(reported(), [TCP])

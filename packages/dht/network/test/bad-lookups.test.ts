@@ -50,13 +50,17 @@ async function dialsOfLookup(t: TestContext, count: number | undefined): Promise
     KAD_PROTOCOL,
     async (stream) => {
       for (const messages = lpStream(stream); await messages.read(); requests++)
-        if (count !== undefined) await messages.write(encodeMessage(TYPES.findNode, undefined, named))
+        if (count !== undefined)
+          await messages.write(encodeMessage(TYPES.findNode, undefined, named))
     },
     { force: true }
   )
   const recorder = new Recorder()
   const other = await startNode(recorder)
-  const node = await startNode(new Recorder(), { bootstrap: other.addresses(), lookupTimeoutMs: 2_000 })
+  const node = await startNode(new Recorder(), {
+    bootstrap: other.addresses(),
+    lookupTimeoutMs: 2_000
+  })
   await until(() => node.neighbours().length === 2, 'the other node')
   await peer.dial(addressOf(node))
   let before = 0
@@ -94,7 +98,9 @@ describe('a message of the overlay', () => {
     maxLength: 4
   })
   const parts = fc.tuple(fc.nat(5), some, peers)
-  const encode = ([type, key, named]: typeof parts extends fc.Arbitrary<infer T> ? T : never): Buffer =>
+  const encode = ([type, key, named]: typeof parts extends fc.Arbitrary<infer T>
+    ? T
+    : never): Buffer =>
     encodeMessage(
       type,
       key,
@@ -127,7 +133,8 @@ describe('a message of the overlay', () => {
         const fields = decodeResponse(message).flatMap(({ id, addresses }) => [id, ...addresses])
         fields.push(decodeRequest(message).key ?? Buffer.alloc(0))
         outcomes.add(
-          Buffer.concat(fields).length < message.length + 1 && fields.every((one) => message.includes(one))
+          Buffer.concat(fields).length < message.length + 1 &&
+            fields.every((one) => message.includes(one))
         )
       } catch (error) {
         outcomes.add((error as { code?: string }).code)
@@ -139,7 +146,8 @@ describe('a message of the overlay', () => {
 })
 
 it('an introduction is refused, or has only texts and a few addresses', async () => {
-  const mostly = <T>(usual: fc.Arbitrary<T>) => fc.oneof({ arbitrary: usual, weight: 6 }, fc.jsonValue())
+  const mostly = <T>(usual: fc.Arbitrary<T>) =>
+    fc.oneof({ arbitrary: usual, weight: 6 }, fc.jsonValue())
   const address = fc.oneof(
     fc.nat(70_000).map((port) => `/ip4/127.0.0.1/tcp/${port}`),
     fc.constantFrom('/', '/ip4', '/new/1'),
@@ -155,7 +163,9 @@ it('an introduction is refused, or has only texts and a few addresses', async ()
   const outcomes = new Set<unknown>()
   const property = fc.property(introductions, (introduction) => {
     try {
-      const { agentVersion, protocols, listenAddrs } = readIntroduction(JSON.stringify(introduction)).told
+      const { agentVersion, protocols, listenAddrs } = readIntroduction(
+        JSON.stringify(introduction)
+      ).told
       const areTexts = [agentVersion, ...protocols].every((text) => typeof text === 'string')
       outcomes.add(areTexts && listenAddrs.length <= 2 * PEER_ADDRESSES)
     } catch (error) {

@@ -15,7 +15,10 @@ async function slowHost(t: TestContext): Promise<{ host: Host; asked(): number }
   t.after(() => host.stop())
   await host.handle(HALLEY_PROTOCOL, () => {})
   await host.start()
-  const service = host.services.identify as unknown as { protocol: string; handleProtocol: StreamHandler }
+  const service = host.services.identify as unknown as {
+    protocol: string
+    handleProtocol: StreamHandler
+  }
   const answer = service.handleProtocol
   let asked = 0
   await host.unhandle(service.protocol)
@@ -33,5 +36,8 @@ test('a peer that did not answer the first identify becomes a neighbour all the 
   const node = await startNode(recorder, { bootstrap, redialFirstMs: 20 })
   assert.ok(asked() >= 2)
   assert.ok(recorder.connected.has(host.peerId.toString()))
-  assert.deepEqual(new Set(await node.closest('key', 3)), new Set([node.self, host.peerId.toString()]))
+  assert.deepEqual(
+    new Set(await node.closest('key', 3)),
+    new Set([node.self, host.peerId.toString()])
+  )
 })

@@ -54,7 +54,10 @@ async function connect(t: TestContext, route = 'TCP', options: Tuning = {}) {
 }
 
 /** Sends frames one by one, and in both directions, so that each invitation has arrived when this ends. */
-async function converse(sides: Awaited<ReturnType<typeof connect>>, rounds = READS_BEFORE_INVITATION + 2) {
+async function converse(
+  sides: Awaited<ReturnType<typeof connect>>,
+  rounds = READS_BEFORE_INVITATION + 2
+) {
   for (let round = 0; round < rounds; round++)
     for (const side of sides) {
       side.send()
@@ -120,7 +123,10 @@ it('a frame does not overtake one of the stream that arrives in the same chunk',
 it('a frame is delivered after the listeners of the transport have counted its bytes', async (t) => {
   const [writer, reader] = await converse(await connect(t))
   const seen: string[] = []
-  reader.below.addEventListener('message', ({ data }) => data.byteLength > 1_000 && seen.push('bytes'))
+  reader.below.addEventListener(
+    'message',
+    ({ data }) => data.byteLength > 1_000 && seen.push('bytes')
+  )
   reader.events.answer = () => seen.push('frame')
   writer.send(1_000)
   await writer.delivered()

@@ -13,13 +13,20 @@ const sealed = (crypto: typeof pureJsCrypto, plain: Bytes, by = key): Uint8Array
 const opened = (crypto: typeof pureJsCrypto, bytes: Bytes, by = key): Uint8Array =>
   crypto.chaCha20Poly1305Decrypt(bytes, nonce, ad, by).subarray()
 const inPieces = (bytes: Uint8Array): Bytes =>
-  new Uint8ArrayList(bytes.subarray(0, 1), bytes.subarray(1, 1), bytes.subarray(1)) as unknown as Bytes
+  new Uint8ArrayList(
+    bytes.subarray(0, 1),
+    bytes.subarray(1, 1),
+    bytes.subarray(1)
+  ) as unknown as Bytes
 
 describe('the ciphers of a connection', () => {
   it('decrypt what the other implementation encrypted, and the other way round', () => {
     for (const size of [0, 1, 12, 16, 500, 512, 513, 1_024, 1_199, 1_200, 5_000, 65_519]) {
       const plain = randomBytes(size)
-      assert.deepEqual(Buffer.from(sealed(channelCrypto, plain)), Buffer.from(sealed(pureJsCrypto, plain)))
+      assert.deepEqual(
+        Buffer.from(sealed(channelCrypto, plain)),
+        Buffer.from(sealed(pureJsCrypto, plain))
+      )
       assert.deepEqual(Buffer.from(opened(channelCrypto, sealed(pureJsCrypto, plain))), plain)
     }
   })

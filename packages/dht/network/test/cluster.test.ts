@@ -47,7 +47,8 @@ const idOf = ({ network }: Started) => network.cluster?.().id
 async function connected(...nodes: readonly Started[]): Promise<void> {
   for (const a of nodes)
     for (const b of nodes)
-      if (a !== b) await a.recorder.until('each other', () => a.recorder.connected.has(b.network.self))
+      if (a !== b)
+        await a.recorder.until('each other', () => a.recorder.connected.has(b.network.self))
 }
 
 /** Both are told why, once, although the one that knows the other's address tries again and again. */
@@ -82,7 +83,8 @@ describe('a cluster', () => {
     const lost = await start([a], { kept: y.kept() })
     await refused('cluster', lost, a)
     const [told] = a.recorder.clashes
-    for (const id of [idOf(a), idOf(x)]) assert.ok(told?.message.includes(String(id)), told?.message)
+    for (const id of [idOf(a), idOf(x)])
+      assert.ok(told?.message.includes(String(id)), told?.message)
     assert.equal(lost.recorder.misfit, undefined, 'its own cluster may be back soon')
   })
 
@@ -160,7 +162,8 @@ describe('a cluster', () => {
     await until(() => b.network.addresses().length > 0, 'an address')
     a.network.learn(b.network.self, b.network.addresses())
     a.network.send(b.network.self, bytes('hello'))
-    for (const { recorder } of [a, b]) await recorder.until('a clash', () => recorder.clashes.length > 0)
+    for (const { recorder } of [a, b])
+      await recorder.until('a clash', () => recorder.clashes.length > 0)
     // The frame may cause another dial, but no endless series.
     for (let looks = 0, before = 0; before !== relaying().relayedBytes; looks++) {
       assert.ok(looks < 10, 'they still dial each other')
@@ -207,7 +210,11 @@ describe('a cluster', () => {
       await connected(a, b, odd)
       await odd.recorder.until('it knows', () => odd.recorder.misfit !== undefined)
       assert.deepEqual([a.recorder.misfit, b.recorder.misfit], [undefined, undefined])
-      assert.ok(a.recorder.clashes.some(({ clash, peer }) => clash === 'quorum' && peer === odd.network.self))
+      assert.ok(
+        a.recorder.clashes.some(
+          ({ clash, peer }) => clash === 'quorum' && peer === odd.network.self
+        )
+      )
     }
   })
 })
@@ -238,7 +245,9 @@ describe('an outdated node', () => {
         : startNew([first]))
       const [old, current] = dialler === 'old' ? [second, first] : [first, second]
       await current.recorder.until('the refusal', () => current.recorder.clashes.length > 0)
-      const reason = new RegExp(`^refused the node ${old.network.self} at /ip4/127.0.0.1.*: it runs old$`)
+      const reason = new RegExp(
+        `^refused the node ${old.network.self} at /ip4/127.0.0.1.*: it runs old$`
+      )
       assert.match(current.network.refusedPeers?.()[0]?.reason ?? '', reason)
       assert.equal(
         current.recorder.misfit !== undefined,
@@ -285,7 +294,10 @@ describe('a secret', () => {
     await connected(a, await start([a], { secrets }))
     await refused('secret', await start([a]), a)
     await refused('secret', await start([a], { secrets: ['another'] }), a)
-    assert.deepEqual([a.network.cluster?.().secret, a.network.cluster?.().withoutSecret], ['required', 0])
+    assert.deepEqual(
+      [a.network.cluster?.().secret, a.network.cluster?.().withoutSecret],
+      ['required', 0]
+    )
   })
 
   it('is introduced while the cluster runs, and replaced', async () => {
@@ -305,7 +317,9 @@ describe('a secret', () => {
     const stranger = await plainHost()
     t.after(() => stranger.stop())
     await stranger.start()
-    const connection = await stranger.dial(a.network.addresses().map((address) => multiaddr(address)))
+    const connection = await stranger.dial(
+      a.network.addresses().map((address) => multiaddr(address))
+    )
     const ask = askNearestBy(stranger.services.dht)
     assert.equal(await ask(a.network.self, bytes('key'), AbortSignal.timeout(2_000)), undefined)
     const channel = async (): Promise<void> => {

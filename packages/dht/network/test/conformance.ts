@@ -29,7 +29,11 @@ export function conformance(name: string, createWorld: () => Promise<World>): vo
     before(async () => {
       world = await createWorld()
       a = await world.start(atA, { maxFrameBytes: 1 << 20, maxQueuedBytes: 4 << 20 })
-      b = await world.start(atB, { agent: 'halley/7', maxFrameBytes: 1 << 20, maxQueuedBytes: 4 << 20 })
+      b = await world.start(atB, {
+        agent: 'halley/7',
+        maxFrameBytes: 1 << 20,
+        maxQueuedBytes: 4 << 20
+      })
       await atA.until('a sees b', () => atA.connected.has(b.self))
       await atB.until('b sees a', () => atB.connected.has(a.self))
     })
@@ -180,7 +184,8 @@ export function conformance(name: string, createWorld: () => Promise<World>): vo
     after(() => world.close())
 
     it('finds the same nearest nodes as a sort of all nodes', async () => {
-      for (const { recorder } of nodes) await recorder.until('everybody', () => recorder.connected.size === 7)
+      for (const { recorder } of nodes)
+        await recorder.until('everybody', () => recorder.connected.size === 7)
       const ids = nodes.map(({ network }) => network.self)
       for (const key of Array.from({ length: 50 }, (_, index) => `key ${index}`)) {
         const expected = nearest(ids, key, 3)
@@ -196,7 +201,8 @@ export function conformance(name: string, createWorld: () => Promise<World>): vo
     })
 
     it('delivers between any two of them', async () => {
-      for (const { network } of nodes) for (const to of nodes) network.send(to.network.self, bytes('hi'))
+      for (const { network } of nodes)
+        for (const to of nodes) network.send(to.network.self, bytes('hi'))
       for (const { recorder } of nodes)
         await recorder.until('eight frames', () => recorder.frames.length === 8)
     })

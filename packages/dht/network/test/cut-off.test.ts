@@ -30,7 +30,8 @@ async function read(stream: Stream): Promise<{ bytes: number; hasFailed: boolean
 async function connectOver(route: string) {
   const [near, far] = await ROUTES[route]![0]()
   await until(
-    () => near.events.connected.has(far.network.self) && far.events.connected.has(near.network.self),
+    () =>
+      near.events.connected.has(far.network.self) && far.events.connected.has(near.network.self),
     'the meeting'
   )
   const connection = near.host.getConnections(far.host.peerId)[0] as Connection
@@ -69,7 +70,10 @@ for (const route of Object.keys(ROUTES))
       await complete.writer.close()
       const cut = await open()
       // The system does this for a process that was killed.
-      await Promise.all([once(cut.reader, 'close'), byTimeline.get(connection.timeline)!.below.close()])
+      await Promise.all([
+        once(cut.reader, 'close'),
+        byTimeline.get(connection.timeline)!.below.close()
+      ])
       assert.deepEqual(await read(cut.reader), { bytes: 3, hasFailed: true })
       assert.deepEqual(await read(complete.reader), { bytes: 3, hasFailed: false })
     })
@@ -131,7 +135,9 @@ it('a stop keeps its connection to a relay until that has read the last frames',
   await open()
   const carrier = near.host.getConnections().find(({ direct }) => direct) as Connection
   const statusesAtPong: string[][] = []
-  const muxer = byTimeline.get(carrier.timeline)!.muxer as { ping(options: object): Promise<unknown> }
+  const muxer = byTimeline.get(carrier.timeline)!.muxer as {
+    ping(options: object): Promise<unknown>
+  }
   t.mock.method(muxer, 'ping', async () => {
     const relayedStatus = connection.status
     await setImmediate()
@@ -158,7 +164,10 @@ it('a relay passes on the bytes that it holds back when their sender stops', {
 it("the streams of a program's own multiplexer fail too, although their class is another copy", async (t) => {
   const [closing] = await streamPair()
   const [writer, reader] = await streamPair()
-  Object.defineProperty(AbstractStream, Symbol.hasInstance, { value: () => false, configurable: true })
+  Object.defineProperty(AbstractStream, Symbol.hasInstance, {
+    value: () => false,
+    configurable: true
+  })
   t.after(() => Reflect.deleteProperty(AbstractStream, Symbol.hasInstance))
 
   closing.writeStatus = 'closing'

@@ -59,11 +59,18 @@ function startDeaf(t: TestContext, first: Network): Promise<Network> {
 
 /** Whether the node names the other with a UDP address, after the one of TCP. */
 function vouchesFor(node: Network, { self }: Network): boolean {
-  const entry = routingTableOf((node as Network & { libp2p: Host }).libp2p.services.dht).encoded(self)
+  const entry = routingTableOf((node as Network & { libp2p: Host }).libp2p.services.dht).encoded(
+    self
+  )
   return entry !== undefined && decodeResponse(entry)[0]!.addresses.length === 2
 }
 
-async function visit(first: Network, homes: readonly Network[], options?: Tuning, events?: Recorder) {
+async function visit(
+  first: Network,
+  homes: readonly Network[],
+  options?: Tuning,
+  events?: Recorder
+) {
   const visitor = await start(first, { ...VISITOR, ...options }, events)
   await until(() => vouchesFor(visitor, first) && homes.every((home) => vouchesFor(first, home)))
   return visitor
@@ -80,7 +87,10 @@ async function askAsStranger(
   const socket = await udpSocket(t)
   const staticKey = staticKeyOf(peerIdFromString(node.self).publicKey!.raw)
   const terms = { psk, staticKey, prologue: Buffer.from(`halley lookup 1\n${cluster}`) }
-  const { message, readAnswer } = writeQuestion(terms, encodeQuestion({ piece, position: randomBytes(32) }))
+  const { message, readAnswer } = writeQuestion(
+    terms,
+    encodeQuestion({ piece, position: randomBytes(32) })
+  )
   // The node answers in order, and `see` always.
   for (const packet of [withHeader(terms, message), 'see c'.padEnd(96)])
     socket.send(packet, portOf(node), '127.0.0.1')
@@ -163,7 +173,10 @@ describe('among real nodes', () => {
     )
     isEmpty = false
     assert.equal((await askAsStranger(t, node))!.report!.metAs, undefined)
-    assert.deepEqual(await askAsStranger(t, node, { piece: MAX_PIECES }), { pieces: 0, report: undefined })
+    assert.deepEqual(await askAsStranger(t, node, { piece: MAX_PIECES }), {
+      pieces: 0,
+      report: undefined
+    })
     node.setStoring!(false)
     assert.deepEqual(await askAsStranger(t, node), { pieces: 0, report: undefined })
   })
@@ -171,7 +184,9 @@ describe('among real nodes', () => {
   test('a small network on loopback leaves its UDP ports alone, and takes the free ones when it grows', async (t) => {
     const small = { smallNetwork: 2 }
     const taken: unknown[] = []
-    const events = Object.assign(new Recorder(), { onUdpPortTaken: (port: number) => taken.push(port) })
+    const events = Object.assign(new Recorder(), {
+      onUdpPortTaken: (port: number) => taken.push(port)
+    })
     const first = await start(undefined, small, events)
     const second = await start(first, small)
     const packets = t.mock.fn()
@@ -188,11 +203,17 @@ describe('among real nodes', () => {
 
   test('nodes with a taken port or with WebSocket are named without UDP, and dialled', async (t) => {
     const first = await start()
-    const others = [await startDeaf(t, first), await start(first, { listen: ['/ip4/127.0.0.1/tcp/0/ws'] })]
+    const others = [
+      await startDeaf(t, first),
+      await start(first, { listen: ['/ip4/127.0.0.1/tcp/0/ws'] })
+    ]
     const usual = await start(first)
     const visitor = await visit(first, [usual])
     assert.ok(!others.some((other) => vouchesFor(first, other)))
-    assert.deepEqual(await visitor.closest('key', 20, { isFull: true }), idsOf(first, usual, ...others))
+    assert.deepEqual(
+      await visitor.closest('key', 20, { isFull: true }),
+      idsOf(first, usual, ...others)
+    )
     assert.deepEqual(
       visitor.peers().flatMap(({ id, idle }) => (idle ? id : [])),
       [usual.self]

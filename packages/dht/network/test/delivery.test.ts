@@ -54,7 +54,10 @@ for (const route of Object.keys(ROUTES))
       writer.send(part)
       await writer.close()
       await near.network.stop()
-      await until(() => far.host.getConnections(near.host.peerId).length === 0, 'the end of the connection')
+      await until(
+        () => far.host.getConnections(near.host.peerId).length === 0,
+        'the end of the connection'
+      )
       reader.resume()
       assert.ok(Buffer.concat(await read(reader)).equals(part))
     })
@@ -121,11 +124,19 @@ describe('a stop is not held up', { timeout: 120_000 }, () => {
   const WORDS = Buffer.from('hello')
   /** A stop that waits out a gap takes 45 s. */
   const untilStopped = async (stopping: Promise<void>, ms = 30_000): Promise<void> =>
-    assert.equal(await Promise.race([stopping, setTimeout(ms, 'it waits', { ref: false })]), undefined)
+    assert.equal(
+      await Promise.race([stopping, setTimeout(ms, 'it waits', { ref: false })]),
+      undefined
+    )
 
   it('by a vanished peer, if the program has a feed, or has given up its requests', async () => {
     const { near, far, open } = await connectOver('TCP')
-    const [feed, upload, pending, aborted] = [await open(), await open(), await open(), await open()]
+    const [feed, upload, pending, aborted] = [
+      await open(),
+      await open(),
+      await open(),
+      await open()
+    ]
     byTimeline.get(far.host.getConnections()[0]!.timeline)!.below.pause()
     for (const { writer } of [feed, pending, aborted]) writer.send(WORDS)
     await Promise.all([pending.writer.close(), aborted.writer.close()])

@@ -37,9 +37,17 @@ test('another node than the expected one gets no connection', async (t) => {
 function fake(t: TestContext) {
   t.mock.timers.enable({ apis: ['setTimeout'] })
   const seen: string[] = []
-  const end = (how: string) => async () => void (seen.push(how) && raw.dispatchEvent(new Event('close')))
-  const raw = Object.assign(new EventTarget(), { status: 'open', close: end('close'), abort: end('abort') })
-  const muxer = Object.assign(new EventTarget(), { streams: [{}], ping: async () => seen.push('ping') })
+  const end = (how: string) => async () =>
+    void (seen.push(how) && raw.dispatchEvent(new Event('close')))
+  const raw = Object.assign(new EventTarget(), {
+    status: 'open',
+    close: end('close'),
+    abort: end('abort')
+  })
+  const muxer = Object.assign(new EventTarget(), {
+    streams: [{}],
+    ping: async () => seen.push('ping')
+  })
   const listener = { peer: 'ben', onChannel() {}, onChange: () => seen.push('change') }
   const connection = new DirectConnection(raw as never, muxer as never, listener)
   // The timer is aligned to the real clock, and so waits for up to 1.5 s.

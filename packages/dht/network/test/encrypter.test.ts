@@ -18,7 +18,12 @@ async function ends() {
     const logger = { forComponent: () => ownRaw.log }
     return { privateKey, peerId: peerIdFromPrivateKey(privateKey), logger } as unknown as Components
   }
-  return { ownRaw, otherRaw, ours: encrypter(await components()), plain: noise()(await components()) }
+  return {
+    ownRaw,
+    otherRaw,
+    ours: encrypter(await components()),
+    plain: noise()(await components())
+  }
 }
 
 const OPTIONS = { skipStreamMuxerNegotiation: true }
@@ -56,7 +61,9 @@ it('a message that arrives together with the end of the handshake is read', asyn
   for (const call of [1, 2]) writes.mock.mockImplementationOnce(() => true, call)
   const { connection } = await plain.secureOutbound(otherRaw, OPTIONS)
   connection.send(Buffer.from('early'))
-  otherRaw.send(Buffer.concat(writes.mock.calls.slice(1).map(({ arguments: [bytes] }) => bytes.subarray())))
+  otherRaw.send(
+    Buffer.concat(writes.mock.calls.slice(1).map(({ arguments: [bytes] }) => bytes.subarray()))
+  )
   const received = await byteStream((await accepted).connection).read({ bytes: 5 })
   assert.equal(Buffer.from(received.subarray()).toString(), 'early')
 })

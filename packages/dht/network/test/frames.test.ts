@@ -44,7 +44,9 @@ describe('frames', () => {
 
   it('share spare buffers only if they are long, and never while one is unfinished', () => {
     const spare: Buffer[] = []
-    const sent = [1, 2].map((fill) => [MAX, 100, 17_000, 3].map((size) => Buffer.alloc(size, fill + size)))
+    const sent = [1, 2].map((fill) =>
+      [MAX, 100, 17_000, 3].map((size) => Buffer.alloc(size, fill + size))
+    )
     const readers = sent.map((all) => {
       const got: Uint8Array[] = []
       const into = {

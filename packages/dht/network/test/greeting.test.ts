@@ -2,7 +2,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'
-import { compareGreetings, type Greeting, NO_CLUSTER_ID, readGreeting } from '../src/cluster/greeting.ts'
+import {
+  compareGreetings,
+  type Greeting,
+  NO_CLUSTER_ID,
+  readGreeting
+} from '../src/cluster/greeting.ts'
 import { isProven, keyOf, prove, readProofs, type Transcript } from '../src/cluster/secret.ts'
 
 function greeting(more: Partial<Greeting> = {}): Greeting {
@@ -29,7 +34,12 @@ const CASES: readonly (readonly [
     { id: 'a', ...NEW },
     'one, taking over'
   ],
-  ['the cluster has another id by now', { id: 'a' }, { id: 'b', former: ['a'] }, 'one, taking over'],
+  [
+    'the cluster has another id by now',
+    { id: 'a' },
+    { id: 'b', former: ['a'] },
+    'one, taking over'
+  ],
   ['this node knows of the change already', { id: 'b', former: ['a'] }, { id: 'a' }, 'one'],
   ['both from folders without an id', { id: NO_CLUSTER_ID }, { id: NO_CLUSTER_ID }, 'one'],
   ['a name that the others do not have yet', { id: 'a', name: 'x' }, { id: 'a' }, 'one'],
@@ -67,7 +77,9 @@ describe('two nodes that meet', () => {
       })
       // A node without an id is always ready to take one over.
       .map((said) =>
-        JSON.parse(JSON.stringify({ ...greeting(), ...said, ...(said.id === undefined ? NEW : {}) }))
+        JSON.parse(
+          JSON.stringify({ ...greeting(), ...said, ...(said.id === undefined ? NEW : {}) })
+        )
       )
     await fc.assert(
       fc.property(any, any, (a: Greeting, b: Greeting) => {
@@ -75,7 +87,8 @@ describe('two nodes that meet', () => {
         assert.equal(atA.is, atB.is)
         if (atA.is === 'refused') assert.deepEqual(atA, atB)
         if (atA.is === 'one' && atB.is === 'one') assert.ok(!(atA.adoptsId && atB.adoptsId))
-        if (atA.is === 'one' && atB.is === 'one' && a.id !== b.id) assert.ok(atA.adoptsId || atB.adoptsId)
+        if (atA.is === 'one' && atB.is === 'one' && a.id !== b.id)
+          assert.ok(atA.adoptsId || atB.adoptsId)
       }),
       { seed: 1 }
     )
@@ -110,7 +123,10 @@ describe('a proof of the secret', () => {
   it('is worth nothing elsewhere', () => {
     assert.ok(!isProven([other], meeting, 0, proofs), 'with another secret')
     assert.ok(!isProven([key], meeting, 1, proofs), 'sent back by the other side')
-    assert.ok(!isProven([key], { ...meeting, ids: ['A', 'C'] }, 0, proofs), 'handed on to another node')
+    assert.ok(
+      !isProven([key], { ...meeting, ids: ['A', 'C'] }, 0, proofs),
+      'handed on to another node'
+    )
     assert.ok(
       !isProven([key], { ...meeting, greetings: ['{"nonce":"1"}', '{"nonce":"3"}'] }, 0, proofs),
       'later'

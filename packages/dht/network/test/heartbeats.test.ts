@@ -19,7 +19,9 @@ async function connect(t: TestContext, dialTimeoutMs: number) {
   const connection = await near.dial(far.getMultiaddrs())
   const peer = { pings: 0, answers: true }
   await eventually(async () => assert.equal(far.getConnections().length, 1))
-  const { muxer } = far.getConnections()[0] as unknown as { muxer: { handlePing(header: unknown): void } }
+  const { muxer } = far.getConnections()[0] as unknown as {
+    muxer: { handlePing(header: unknown): void }
+  }
   const answer = muxer.handlePing.bind(muxer)
   muxer.handlePing = (header) => {
     peer.pings++
@@ -104,7 +106,8 @@ test('with more than twenty connections, only a silent one is pinged often, and 
   const open = () => {
     const [below, times] = [new EventTarget(), [] as number[]]
     const connection = Object.assign(new EventTarget(), { timeline: { open: 0 }, log() {} })
-    const hear = () => below.dispatchEvent(Object.assign(new Event('message'), { data: Buffer.alloc(1) }))
+    const hear = () =>
+      below.dispatchEvent(Object.assign(new Event('message'), { data: Buffer.alloc(1) }))
     // Pings without a pause would otherwise block the event loop.
     const ping = async () => hear() && assert.ok(times.push(performance.now()) < 100)
     byTimeline.set(connection.timeline, { below, muxer: { ping } } as never)

@@ -30,7 +30,11 @@ describe('a node under attack', () => {
   const sockets: Socket[] = []
 
   before(async () => {
-    victim = await startNode(atVictim, { maxFrameBytes: 4096, maxHalfOpen: 64, handshakeTimeoutMs: 2_000 })
+    victim = await startNode(atVictim, {
+      maxFrameBytes: 4096,
+      maxHalfOpen: 64,
+      handshakeTimeoutMs: 2_000
+    })
     friend = await startNode(atFriend, { bootstrap: victim.addresses() })
     port = Number(/tcp\/(\d+)/.exec(victim.addresses()[0]!)?.[1])
     stranger = await createLibp2p({
@@ -83,8 +87,12 @@ describe('a node under attack', () => {
   it('admits others while connections hang half open', async () => {
     const hanging = Array.from({ length: 40 }, probe)
     // Watched from the start: on a busy machine the victim may have given some up before the newcomer is in.
-    const cut = hanging.map((socket) => new Promise((resolve) => socket.on('close', resolve).resume()))
-    await Promise.all(hanging.map((socket) => new Promise((resolve) => socket.on('connect', resolve))))
+    const cut = hanging.map(
+      (socket) => new Promise((resolve) => socket.on('close', resolve).resume())
+    )
+    await Promise.all(
+      hanging.map((socket) => new Promise((resolve) => socket.on('connect', resolve)))
+    )
     const recorder = new Recorder()
     const late = await startNode(recorder, { bootstrap: victim.addresses() })
     await recorder.until('the victim', () => recorder.connected.has(victim.self))
@@ -97,7 +105,10 @@ describe('a node under attack', () => {
       const socket = probe()
       const end = new Promise((resolve) => socket.on('close', resolve))
       socket.write(
-        Buffer.concat([Buffer.from('\x13/multistream/1.0.0\n\x07/noise\n\x00\x20'), randomBytes(length)])
+        Buffer.concat([
+          Buffer.from('\x13/multistream/1.0.0\n\x07/noise\n\x00\x20'),
+          randomBytes(length)
+        ])
       )
       socket.once('data', () => socket.resetAndDestroy())
       await end
@@ -147,8 +158,11 @@ describe('a node under attack', () => {
 
   it('keeps only the newest of many streams, and refuses to have many', async () => {
     const streams = await Promise.allSettled(Array.from({ length: 30 }, () => open()))
-    const opened = streams.filter((result) => result.status === 'fulfilled').map((result) => result.value)
-    for (const stream of opened) if (stream.status === 'open') stream.send(Buffer.from([0, 0, 0, 1, 7]))
+    const opened = streams
+      .filter((result) => result.status === 'fulfilled')
+      .map((result) => result.value)
+    for (const stream of opened)
+      if (stream.status === 'open') stream.send(Buffer.from([0, 0, 0, 1, 7]))
     await atVictim.until('a frame', () => atVictim.frames.length >= 1)
     // The first frame may be there before the stranger has read that the others' streams are cut.
     const stillOpen = (): number => opened.filter((stream) => stream.status === 'open').length
@@ -161,7 +175,9 @@ describe('a node under attack', () => {
     await open()
     const frame = new Uint8Array(4096)
     // 8 MB may wait; the stream's window and the buffers beneath it take some more.
-    const taken = Array.from({ length: 4_000 }, () => victim.send(stranger.peerId.toString(), frame))
+    const taken = Array.from({ length: 4_000 }, () =>
+      victim.send(stranger.peerId.toString(), frame)
+    )
     assert.equal(taken.at(-1), false)
     await stranger.hangUp(multiaddr(victim.addresses()[0]!))
   })

@@ -18,7 +18,10 @@ async function start(t: TestContext, settings: Partial<HostSettings>) {
 async function meet(one: Host, other: Host): Promise<void> {
   const outbound = await one.dial(other.getMultiaddrs())
   const inbound = await until(() => other.getConnections(one.peerId)[0], 'the connection')
-  await Promise.all([one.services.identify.identify(outbound), other.services.identify.identify(inbound)])
+  await Promise.all([
+    one.services.identify.identify(outbound),
+    other.services.identify.identify(inbound)
+  ])
 }
 
 it('a visiting node tells its addresses, also in a push', async (t) => {

@@ -6,7 +6,12 @@ import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { generateKeyPair, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import { NetworkError, type NetworkErrorCode } from '../src/errors.ts'
-import { createIdentity, identityFromBytes, loadOrCreateIdentity, saveIdentity } from '../src/identity.ts'
+import {
+  createIdentity,
+  identityFromBytes,
+  loadOrCreateIdentity,
+  saveIdentity
+} from '../src/identity.ts'
 
 const withCode = (code: NetworkErrorCode) => (error: unknown) =>
   error instanceof NetworkError && error.code === code
@@ -30,7 +35,9 @@ describe('identity', () => {
 
   it('is the same for all who start at once on a fresh directory', async () => {
     const path = join(folder, 'race')
-    const identities = await Promise.all(Array.from({ length: 10 }, () => loadOrCreateIdentity(path)))
+    const identities = await Promise.all(
+      Array.from({ length: 10 }, () => loadOrCreateIdentity(path))
+    )
     assert.equal(new Set(identities.map((identity) => identity.id)).size, 1)
   })
 
@@ -43,7 +50,8 @@ describe('identity', () => {
 
   it('is stored, and never overwritten, where there are no hard links', async () => {
     const path = join(folder, 'exfat')
-    const unlinkable = () => Promise.reject(Object.assign(new Error('not permitted'), { code: 'EPERM' }))
+    const unlinkable = () =>
+      Promise.reject(Object.assign(new Error('not permitted'), { code: 'EPERM' }))
     const first = await createIdentity()
     assert.equal(await saveIdentity(path, first, unlinkable), true)
     assert.equal(await saveIdentity(path, await createIdentity(), unlinkable), false)
@@ -56,7 +64,8 @@ describe('identity', () => {
 
   it('leaves no part of a key on a full disk', async (t) => {
     const path = join(folder, 'full')
-    const full = (syscall: string) => Object.assign(new Error('no space'), { code: 'ENOSPC', syscall })
+    const full = (syscall: string) =>
+      Object.assign(new Error('no space'), { code: 'ENOSPC', syscall })
     const write = fs.writeFile
     const mocked = t.mock.method(fs, 'writeFile', async (file: string, key: Uint8Array) => {
       await write(file, file === path ? key.subarray(0, 10) : key)

@@ -28,7 +28,12 @@ async function start(options: Tuning = {}) {
   const recorder = new Recorder()
   const parted: string[] = []
   const events = Object.assign(recorder, { onParted: (peer: string) => void parted.push(peer) })
-  const network = await startNode(events, { cluster: XOR, idleMs: 100, keptConnections: 0, ...options })
+  const network = await startNode(events, {
+    cluster: XOR,
+    idleMs: 100,
+    keptConnections: 0,
+    ...options
+  })
   return { network, recorder, parted, libp2p: (network as Network & { libp2p: NodeLibp2p }).libp2p }
 }
 
@@ -75,7 +80,10 @@ it('a node parts from all but its neighbours, counts none as down, and notices l
 
   await gone.network.stop()
   node.network.send(gone.network.self, bytes('anybody?'))
-  await until(() => !node.network.peers().some(({ id }) => id === gone.network.self), 'the node is forgotten')
+  await until(
+    () => !node.network.peers().some(({ id }) => id === gone.network.self),
+    'the node is forgotten'
+  )
 
   const brief = await start({ role: VISITOR, abandonAfterMs: 100 })
   const others = [...homes.values()].filter((home) => home !== gone)
@@ -94,7 +102,10 @@ it('a connection is not idle if the program has used it, or has tagged its peer'
   const host = await startHost(t)
   const [unused, used, tagged] = [await startHost(t), await startHost(t), await startHost(t)]
   for (const peer of [unused, used, tagged]) await host.dial(peer.getMultiaddrs())
-  const idle = new IdleConnections(host, tuned({ idleMs: 600_000 }), { homes: () => [], mayPart: () => true })
+  const idle = new IdleConnections(host, tuned({ idleMs: 600_000 }), {
+    homes: () => [],
+    mayPart: () => true
+  })
   t.after(idle.stop)
   await host.handle(PARTING_PROTOCOL, (...from) => idle.accept(...from))
   await host.peerStore.merge(tagged.peerId, { tags: { friend: {} } })

@@ -28,11 +28,19 @@ it('a node answers whom it knows near a key, without itself and the asker', asyn
   await asker.dial(asked.getMultiaddrs())
   for (const host of [asker, third]) await addTo(asked, host)
   const ask = (key: string) =>
-    askNearestBy(asker.services.dht)(asked.peerId.toString(), Buffer.from(key), AbortSignal.timeout(60_000))
+    askNearestBy(asker.services.dht)(
+      asked.peerId.toString(),
+      Buffer.from(key),
+      AbortSignal.timeout(60_000)
+    )
   const named = [third.peerId.toString()]
   assert.deepEqual(await Promise.all(['a', 'b', 'c'].map(ask)), [named, named, named])
   const [stream, ...others] = asker.getConnections().flatMap(({ streams }) => streams)
-  assert.deepEqual([others, asker.getPeers().length], [[], 1], 'one stream, and no dial of the named node')
+  assert.deepEqual(
+    [others, asker.getPeers().length],
+    [[], 1],
+    'one stream, and no dial of the named node'
+  )
 
   // As kad-dht does with an idle stream.
   asked.getConnections()[0]?.streams[0]?.abort(new Error('idle'))
@@ -44,7 +52,10 @@ it('a bound keeps peers out of the routing table, and learns when one has left i
   const [host, welcome, unwelcome] = [await start(), await start(), await start()]
   const released: string[] = []
   const table = routingTableOf(host.services.dht)
-  table.bound = { admit: (id) => id === welcome.peerId.toString(), release: (id) => released.push(id) }
+  table.bound = {
+    admit: (id) => id === welcome.peerId.toString(),
+    release: (id) => released.push(id)
+  }
   await addTo(host, welcome)
   await assert.rejects(addTo(host, unwelcome))
   await table.remove(welcome.peerId)
@@ -56,7 +67,10 @@ it('there is no answer from a node that is gone', async () => {
   await asker.dial(gone.getMultiaddrs())
   await gone.stop()
   const ask = askNearestBy(asker.services.dht)
-  assert.equal(await ask(gone.peerId.toString(), Buffer.from('key'), AbortSignal.timeout(2_000)), undefined)
+  assert.equal(
+    await ask(gone.peerId.toString(), Buffer.from('key'), AbortSignal.timeout(2_000)),
+    undefined
+  )
 })
 
 it('the routing table holds more neighbours than a bucket, even if they share seven bits with the node', async () => {
@@ -75,8 +89,13 @@ it('the routing table holds more neighbours than a bucket, even if they share se
 it('nodes that are added at once all enter the table, without a dial or an entry in the peer store', async () => {
   const host = await start()
   const table = routingTableOf(host.services.dht)
-  const peers = Array.from({ length: 200 }, () => peerIdFromPublicKey(publicKeyFromRaw(randomBytes(32))))
-  await Promise.all([...peers.map((peer) => table.add(peer, [ADDRESS], ADDRESS)), table.remove(peers[0]!)])
+  const peers = Array.from({ length: 200 }, () =>
+    peerIdFromPublicKey(publicKeyFromRaw(randomBytes(32)))
+  )
+  await Promise.all([
+    ...peers.map((peer) => table.add(peer, [ADDRESS], ADDRESS)),
+    table.remove(peers[0]!)
+  ])
   assert.deepEqual(table.nearest(randomBytes(32), 999).sort(), peers.slice(1).map(String).sort())
   assert.deepEqual([host.getDialQueue(), await host.peerStore.all()], [[], []])
 })
@@ -85,7 +104,8 @@ it('a search that finds nobody lets the event loop turn, because a random walk r
   const [host, other] = [await start(), await start()]
   const search = async () => {
     const found: string[] = []
-    for await (const { id } of host.peerRouting.getClosestPeers(randomBytes(32))) found.push(id.toString())
+    for await (const { id } of host.peerRouting.getClosestPeers(randomBytes(32)))
+      found.push(id.toString())
     return found
   }
   let turned = false

@@ -5,7 +5,10 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { Lan } from '../src/peers/lan.ts'
 
 const answer = (id: string, ...ports: number[]) =>
-  ({ id, multiaddrs: ports.map((port) => multiaddr(`/ip4/192.168.1.2/tcp/${port}`)) }) as unknown as PeerInfo
+  ({
+    id,
+    multiaddrs: ports.map((port) => multiaddr(`/ip4/192.168.1.2/tcp/${port}`))
+  }) as unknown as PeerInfo
 
 test('a peer is new when it appears, moves or returns, and is forgotten when it falls silent', () => {
   let now = 0

@@ -73,7 +73,11 @@ class PaperConnection {
 const PEER = '12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5'
 
 function lanesOver(connection: PaperConnection): { lanes: Lanes; recorder: Recorder } {
-  const libp2p = { peerId: 'self', getConnections: () => [connection], dial: async () => connection }
+  const libp2p = {
+    peerId: 'self',
+    getConnections: () => [connection],
+    dial: async () => connection
+  }
   const recorder = new Recorder()
   const lanes = new Lanes({
     libp2p: libp2p as unknown as Libp2p,

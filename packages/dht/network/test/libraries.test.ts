@@ -70,7 +70,10 @@ describe('libp2p', () => {
 
   it('closes a duplicate connection with an error that is no fault of the peer', async (t) => {
     const { host, faults, inward } = await pair(t)
-    const source = readFileSync(new URL('connection-manager/index.js', import.meta.resolve('libp2p')), 'utf8')
+    const source = readFileSync(
+      new URL('connection-manager/index.js', import.meta.resolve('libp2p')),
+      'utf8'
+    )
     const [, message] = /abort\(new InvalidMultiaddrError\('(.+?)'/.exec(source) ?? []
     const opened = Promise.withResolvers<Connection>()
     await host.handle(HALLEY_PROTOCOL, (_, connection) => opened.resolve(connection))
@@ -127,9 +130,16 @@ describe('kad-dht', () => {
   }
 
   /** Asks a peer that names this many others, each at these addresses. */
-  async function ask(t: TestContext, by: 'Halley' | 'kad-dht', count: number, addresses: readonly string[]) {
+  async function ask(
+    t: TestContext,
+    by: 'Halley' | 'kad-dht',
+    count: number,
+    addresses: readonly string[]
+  ) {
     const { host, peer, faults } = await pair(t)
-    const named = Array.from({ length: count }, () => peerIdFromPublicKey(publicKeyFromRaw(randomBytes(32))))
+    const named = Array.from({ length: count }, () =>
+      peerIdFromPublicKey(publicKeyFromRaw(randomBytes(32)))
+    )
     const closer = named.map((id) =>
       field(
         8,
@@ -149,7 +159,11 @@ describe('kad-dht', () => {
       discovered.push((event as CustomEvent).detail.multiaddrs.map(String))
     )
     if (by === 'Halley') {
-      const nearest = await askNearestBy(host.services.dht)(peer.peerId.toString(), bytes('key'), t.signal)
+      const nearest = await askNearestBy(host.services.dht)(
+        peer.peerId.toString(),
+        bytes('key'),
+        t.signal
+      )
       return { nearest, discovered, faults }
     }
     await addTo(host, peer)

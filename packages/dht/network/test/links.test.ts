@@ -59,10 +59,9 @@ const tick = () => new Promise((resolve) => setImmediate(resolve))
 
 /** Links of a node to one peer; every opened stream waits in `opening` for the test to hand it over. */
 async function paperLinks(weWin: boolean, lane?: string) {
-  const [low, high] = [await createIdentity(), await createIdentity()].map(({ id }) => id).sort() as [
-    string,
-    string
-  ]
+  const [low, high] = [await createIdentity(), await createIdentity()]
+    .map(({ id }) => id)
+    .sort() as [string, string]
   const [self, peer] = weWin ? [low, high] : [high, low]
   const opening: ((stream: PaperStream) => void)[] = []
   const connection = {
@@ -86,7 +85,8 @@ async function paperLinks(weWin: boolean, lane?: string) {
     opening,
     recorder,
     send: (text: string) => links.send(peer, bytes(text)),
-    accept: (stream: PaperStream) => links.accept(asStream(stream), connection as unknown as Connection)
+    accept: (stream: PaperStream) =>
+      links.accept(asStream(stream), connection as unknown as Connection)
   }
 }
 

@@ -15,9 +15,24 @@ const table: [string, string[], string[], boolean][] = [
     true
   ],
   ['neighbouring addresses', at('/ip4/10.0.0.1'), at('/ip4/10.0.0.2'), false],
-  ['the same bridge on two machines', at(DOCKER, '/ip4/10.0.0.1'), at(DOCKER, '/ip4/10.0.0.2'), false],
-  ['one public address', at('/ip4/10.0.0.1', '/ip4/8.8.8.8'), at('/ip4/10.0.0.2', '/ip4/8.8.8.8'), true],
-  ['one IPv6 prefix', at('/ip6/2001:db8:0:1::1'), at('/ip6/2001:db8:0:1:a::2', '/ip6/fe80::1'), true],
+  [
+    'the same bridge on two machines',
+    at(DOCKER, '/ip4/10.0.0.1'),
+    at(DOCKER, '/ip4/10.0.0.2'),
+    false
+  ],
+  [
+    'one public address',
+    at('/ip4/10.0.0.1', '/ip4/8.8.8.8'),
+    at('/ip4/10.0.0.2', '/ip4/8.8.8.8'),
+    true
+  ],
+  [
+    'one IPv6 prefix',
+    at('/ip6/2001:db8:0:1::1'),
+    at('/ip6/2001:db8:0:1:a::2', '/ip6/fe80::1'),
+    true
+  ],
   ['two IPv6 prefixes', at('/ip6/2001:db8:0:1::1'), at('/ip6/2001:db8:0:2::1'), false],
   [
     'a subnet with both versions',
@@ -31,7 +46,12 @@ const table: [string, string[], string[], boolean][] = [
     [...at('/ip4/10.0.0.2'), relayed('8.8.8.8')],
     false
   ],
-  ['two relays, and loopback', [...at('/ip4/127.0.0.1'), relayed('8.8.8.8')], [relayed('9.9.9.9')], true],
+  [
+    'two relays, and loopback',
+    [...at('/ip4/127.0.0.1'), relayed('8.8.8.8')],
+    [relayed('9.9.9.9')],
+    true
+  ],
   ['two host names', at('/dns4/a.example'), at('/dns4/b.example'), false]
 ]
 

@@ -171,7 +171,9 @@ class MemoryNode implements Network {
   }
 
   #giveUp(to: NodeId, code: NetworkError['code'], message: string): true {
-    this.#defer(() => this.#events.onUndeliverable(to, 1, new NetworkError(code, message, { peer: to })))
+    this.#defer(() =>
+      this.#events.onUndeliverable(to, 1, new NetworkError(code, message, { peer: to }))
+    )
     return true
   }
 

@@ -33,7 +33,8 @@ after(stopAll)
 const LONG_MS = 60_000
 const GREETING = { former: [], isFree: true, placement: 'any', nonce: 'n' }
 
-const talking = (message: object) => (stream: Stream) => new JsonChannel(stream, LONG_MS).send(message)
+const talking = (message: object) => (stream: Stream) =>
+  new JsonChannel(stream, LONG_MS).send(message)
 const framing =
   (...messages: readonly unknown[]) =>
   (stream: Stream) =>
@@ -61,7 +62,11 @@ describe('an invalid request ends its connection', () => {
     ['a long message', RELAY_PROTOCOL, talking({ to: 'x'.repeat(5_000) })],
     ['a sender that is no peer', RELAYED_PROTOCOL, talking({ from: '12/../x' })],
     ['a greeting that is null', HANDSHAKE_PROTOCOL, framing(null)],
-    ['an introduction without addresses', INTRODUCTION_PROTOCOL, framing({ agent: 'halley', protocols: [] })],
+    [
+      'an introduction without addresses',
+      INTRODUCTION_PROTOCOL,
+      framing({ agent: 'halley', protocols: [] })
+    ],
     ['an offer to part that is a list', PARTING_PROTOCOL, talking([])],
     ['greetings without end', HANDSHAKE_PROTOCOL, framing(GREETING, GREETING, GREETING)]
   ] as const)
@@ -91,7 +96,11 @@ describe('an invalid answer ends its connection', () => {
     await channel.send(answer)
   }
 
-  for (const answer of [{ isOpen: true }, { isOpen: true, at: '/ip4/203.0.113.1/tcp/1' }, { refusal: {} }])
+  for (const answer of [
+    { isOpen: true },
+    { isOpen: true, at: '/ip4/203.0.113.1/tcp/1' },
+    { refusal: {} }
+  ])
     it(`${JSON.stringify(answer)} to a dial-back`, async (t) => {
       const peer = await startHost(t)
       await peer.handle(DIAL_BACK_PROTOCOL, answering(answer))
@@ -129,7 +138,8 @@ describe('an invalid answer ends its connection', () => {
 })
 
 describe('a parser', () => {
-  const odd = (...likely: readonly unknown[]) => fc.oneof(fc.constantFrom(...likely), fc.jsonValue())
+  const odd = (...likely: readonly unknown[]) =>
+    fc.oneof(fc.constantFrom(...likely), fc.jsonValue())
   const host = odd('127.0.0.1', '::1', 'fe80::1%eth0', '1.2.3', 'localhost', '::ffff:1.2.3.4')
   /** Each input must be refused, or be safe as it was parsed. Both must occur. */
   async function check<I, T>(

@@ -14,7 +14,11 @@ import { Recorder } from './recorder.ts'
 import { startHost, startNode, stopAll } from './world.ts'
 
 /** A laptop whose peer answers no ping, just after its interfaces have changed. */
-async function afterChange(t: TestContext, route: 'kept' | 'changed' | 'gone', ownAddress?: string) {
+async function afterChange(
+  t: TestContext,
+  route: 'kept' | 'changed' | 'gone',
+  ownAddress?: string
+) {
   const tuning = { ...tuned({}), heartbeatMs: 2 ** 30 }
   const laptop = await startHost(t, { tuning })
   const peer = await startHost(t, { tuning })
@@ -124,7 +128,12 @@ test('a laptop whose connection has died during a sleep gets its relay back, eve
   // The relay has forgotten the connection, so its system answers the next ping with a reset.
   const [old] = laptop.libp2p.getConnections()
   const { muxer, below } = byTimeline.get(old!.timeline)!
-  t.mock.method(muxer as Required<typeof muxer>, 'ping', async () => below.abort(new Error('ECONNRESET')))
+  t.mock.method(muxer as Required<typeof muxer>, 'ping', async () =>
+    below.abort(new Error('ECONNRESET'))
+  )
   await until(() => old!.status !== 'open', 'the check of the connection')
-  await until(() => laptop.libp2p.getConnections().length > 0 && hasRelay(), 'a new address at the relay')
+  await until(
+    () => laptop.libp2p.getConnections().length > 0 && hasRelay(),
+    'a new address at the relay'
+  )
 })

@@ -13,7 +13,10 @@ test("among a name's addresses, the far end has the connection's IP version, and
   ]
   const farEnd = (seenAs: string, listed: string): string => {
     const connection = { remoteAddr: multiaddr('/dns/node.example/tcp/1') }
-    noteFarEnd(connection, found, { observedAddr: multiaddr(seenAs), listenAddrs: [multiaddr(listed)] })
+    noteFarEnd(connection, found, {
+      observedAddr: multiaddr(seenAs),
+      listenAddrs: [multiaddr(listed)]
+    })
     return farEndOf(connection)
   }
   assert.equal(farEnd('/ip4/192.0.2.9', '/ip4/192.0.2.2'), '/ip4/192.0.2.2/tcp/1')

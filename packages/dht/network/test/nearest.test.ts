@@ -31,7 +31,9 @@ describe('nearest', () => {
   it('takes keys and ids as people write them', () => {
     const ids = ['a', 'b', 'c', 'd']
     const target = createHash('sha256').update('schlüssel').digest()
-    const sorted = [...ids].sort((x, y) => compareDistance(target, nodePosition(x), nodePosition(y)))
+    const sorted = [...ids].sort((x, y) =>
+      compareDistance(target, nodePosition(x), nodePosition(y))
+    )
     assert.deepEqual(nearest(ids, 'schlüssel', 2), sorted.slice(0, 2))
   })
 })

@@ -71,5 +71,8 @@ it('a stream that ends before its echo arrives whole, and a program’s protocol
   await stream.close()
   await acceptance(stream)!
   assert.equal(await until(() => text, undefined, 20_000), 'data')
-  assert.equal(acceptance(await connection.newStream('/program/1.0.0', { negotiateFully: false })), undefined)
+  assert.equal(
+    acceptance(await connection.newStream('/program/1.0.0', { negotiateFully: false })),
+    undefined
+  )
 })

@@ -39,7 +39,13 @@ async function startRelay(t: TestContext) {
   const dialler = await join()
   const client = await join()
   const address = behindRelay(addressOf(relay)).encapsulate(`/p2p/${client.host.peerId}`)
-  return { relay, dialler, client, address, handedOver: await catchStream(client.host, RELAYED_PROTOCOL) }
+  return {
+    relay,
+    dialler,
+    client,
+    address,
+    handedOver: await catchStream(client.host, RELAYED_PROTOCOL)
+  }
 }
 
 describe('between nodes behind NAT', { timeout: 4 * LIMIT_MS }, () => {
@@ -53,23 +59,33 @@ describe('between nodes behind NAT', { timeout: 4 * LIMIT_MS }, () => {
     const channel = await handedOver()
     await channel.receive(readHandover)
     const stream = channel.end()
-    await until(() => stream.readBufferLength === 62, 'the proposal of Noise, and its first message')
+    await until(
+      () => stream.readBufferLength === 62,
+      'the proposal of Noise, and its first message'
+    )
     dialler.connection.abort(new Error('enough'))
     await failed
   })
 
   it('a dial still tells why the relay refuses', async (t) => {
     const { dialler, address, handedOver } = await startRelay(t)
-    const failed = assert.rejects(dialler.host.dial(address), /the relay refuses: that node does not take/)
+    const failed = assert.rejects(
+      dialler.host.dial(address),
+      /the relay refuses: that node does not take/
+    )
     await (await handedOver()).send({ refusal: 'no' })
     await failed
   })
 
   it('a relay passes on only a few bytes before its answer, and keeps none after a refusal', async (t) => {
     const { relay, dialler, client } = await startRelay(t)
-    await client.host.handle(RELAYED_PROTOCOL, (stream) => new JsonChannel(stream, LIMIT_MS).send({}), {
-      force: true
-    })
+    await client.host.handle(
+      RELAYED_PROTOCOL,
+      (stream) => new JsonChannel(stream, LIMIT_MS).send({}),
+      {
+        force: true
+      }
+    )
     const stream = await proposeStream(dialler.connection, RELAY_PROTOCOL, LIMIT_MS)
     const channel = new JsonChannel(stream, LIMIT_MS)
     await channel.send({ to: client.host.peerId.toString() })
@@ -148,7 +164,11 @@ describe('between nodes behind NAT', { timeout: 4 * LIMIT_MS }, () => {
     const punched: string[] = []
     for (const ip of ['1.2.3.4', '192.168.1.9']) {
       const relayed = { remotePeer: 'b', status: 'open', direct: false, direction: 'outbound' }
-      const host = { peerId: 'a', getConnections: () => [relayed], dial: () => new Promise(() => {}) }
+      const host = {
+        peerId: 'a',
+        getConnections: () => [relayed],
+        dial: () => new Promise(() => {})
+      }
       const upgrade = directUpgrader(
         host as never,
         {} as never,

@@ -23,13 +23,25 @@ import {
 const SEEDED = { seed: 1, numRuns: 200 }
 const bytes = (length: number) => new Uint8Array(randomBytes(length))
 const key = await generateKeyPair('Ed25519')
-const TERMS: Terms = { prologue: bytes(8), psk: bytes(32), staticKey: staticKeyOf(key.publicKey.raw) }
+const TERMS: Terms = {
+  prologue: bytes(8),
+  psk: bytes(32),
+  staticKey: staticKeyOf(key.publicKey.raw)
+}
 const POSITION = bytes(32)
-const REPORT: Report = { metAs: 'late', agent: 'halley', addresses: [bytes(8)], nearest: bytes(900) }
+const REPORT: Report = {
+  metAs: 'late',
+  agent: 'halley',
+  addresses: [bytes(8)],
+  nearest: bytes(900)
+}
 
 function questionOn(changed: Partial<Terms> = {}) {
   const terms = { ...TERMS, ...changed }
-  const { message, readAnswer } = writeQuestion(terms, encodeQuestion({ piece: 0, position: POSITION }))
+  const { message, readAnswer } = writeQuestion(
+    terms,
+    encodeQuestion({ piece: 0, position: POSITION })
+  )
   return { packet: withHeader(terms, message), message, readAnswer }
 }
 
@@ -40,21 +52,33 @@ function node(psks = [TERMS.psk]) {
 }
 
 const answersOf = (report: Report) =>
-  Array.from({ length: piecesOf(encodeAnswer(report, 0)) }, (_, piece) => encodeAnswer(report, piece))
+  Array.from({ length: piecesOf(encodeAnswer(report, 0)) }, (_, piece) =>
+    encodeAnswer(report, piece)
+  )
 const plain = (report?: Report) =>
-  report && { ...report, nearest: [...report.nearest], addresses: report.addresses.map((one) => [...one]) }
+  report && {
+    ...report,
+    nearest: [...report.nearest],
+    addresses: report.addresses.map((one) => [...one])
+  }
 
 /** Flips a bit, or cuts the end off. */
-const damage = fc.tuple(fc.nat(PACKET_BYTES - 1), fc.nat(9)).map(([place, bit]) => (packet: Uint8Array) => {
-  const at = place % packet.length
-  return bit < 8 ? packet.with(at, packet[at]! ^ (1 << bit)) : packet.subarray(0, at)
-})
+const damage = fc
+  .tuple(fc.nat(PACKET_BYTES - 1), fc.nat(9))
+  .map(([place, bit]) => (packet: Uint8Array) => {
+    const at = place % packet.length
+    return bit < 8 ? packet.with(at, packet[at]! ^ (1 << bit)) : packet.subarray(0, at)
+  })
 
 // The vector for Noise_NKpsk0_25519_ChaChaPoly_SHA256 in vectors/cacophony.txt of https://github.com/haskell-cryptography/cacophony.
 test('the handshake matches Noise’s published vector', (t) => {
   const hex = (text: string) => Buffer.from(text, 'hex')
   const secretOf = (text: string) =>
-    createPrivateKey({ key: hex(`302e020100300506032b656e04220420${text}`), format: 'der', type: 'pkcs8' })
+    createPrivateKey({
+      key: hex(`302e020100300506032b656e04220420${text}`),
+      format: 'der',
+      type: 'pkcs8'
+    })
   const terms = {
     prologue: hex('4a6f686e2047616c74'),
     psk: hex('54686973206973206d7920417573747269616e20706572737065637469766521'),
@@ -82,13 +106,18 @@ test('the handshake matches Noise’s published vector', (t) => {
   const { message, readAnswer } = writeQuestion(terms, hex(payloads[0]!))
   const { payload, writeAnswer } = readQuestion(terms, staticSecret, message)
   const answer = writeAnswer(hex(payloads[1]!))
-  const texts = [message, answer, payload, readAnswer(answer)].map((one) => Buffer.from(one).toString('hex'))
+  const texts = [message, answer, payload, readAnswer(answer)].map((one) =>
+    Buffer.from(one).toString('hex')
+  )
   assert.deepEqual(texts, [...ciphertexts, ...payloads])
 })
 
 test('the packets have a fixed layout', () => {
   const { packet, message } = questionOn()
-  const check = createHmac('sha256', TERMS.staticKey).update(TERMS.prologue).update(message).digest()
+  const check = createHmac('sha256', TERMS.staticKey)
+    .update(TERMS.prologue)
+    .update(message)
+    .digest()
   assert.deepEqual([...packet], [1, ...check.subarray(0, 16), ...message])
   for (const odd of [packet.with(1, ~packet[1]!), withHeader(TERMS, message.subarray(1))])
     assert.equal(withoutHeader(TERMS, odd), undefined)
@@ -142,13 +171,23 @@ test('an answer is as long as its question, and neither shows its content', () =
   const answer = node()(packet)!
   assert.deepEqual([packet.length, answer.length], [PACKET_BYTES, PACKET_BYTES])
   assert.deepEqual(plain(decodeAnswers([readAnswer(answer)])), plain(REPORT))
-  for (const content of [POSITION, TERMS.staticKey, REPORT.nearest, readAnswer(answer), new Uint8Array(8)])
+  for (const content of [
+    POSITION,
+    TERMS.staticKey,
+    REPORT.nearest,
+    readAnswer(answer),
+    new Uint8Array(8)
+  ])
     assert.ok(!Buffer.concat([packet, answer]).includes(Buffer.from(content.subarray(0, 8))))
 })
 
 test('a node answers only questions to itself, from its cluster, with one of its secrets, and only once', () => {
   const answer = node([bytes(32), TERMS.psk])
-  for (const wrong of [{ psk: new Uint8Array(32) }, { prologue: bytes(8) }, { staticKey: bytes(32) }])
+  for (const wrong of [
+    { psk: new Uint8Array(32) },
+    { prologue: bytes(8) },
+    { staticKey: bytes(32) }
+  ])
     assert.equal(answer(questionOn(wrong).packet), undefined)
   const { packet } = questionOn()
   assert.ok(answer(packet))
@@ -185,7 +224,8 @@ test('an asker takes neither a damaged answer nor that to another question', asy
 test('a flood gets a bounded number of key exchanges, and one address only its share', () => {
   const answer = node()
   const answered = (count: number, from: (at: number) => string) =>
-    Array.from({ length: count }, (_, at) => answer(questionOn().packet, from(at))).filter(Boolean).length
+    Array.from({ length: count }, (_, at) => answer(questionOn().packet, from(at))).filter(Boolean)
+      .length
   for (let at = 0; at < 1_000; at++) answer(bytes(PACKET_BYTES).with(0, 1), '2001:db8::1')
   assert.equal(
     answered(RATES.source.size + 10, (at) => `2001:db8::${at}`),
@@ -207,7 +247,9 @@ test('a report of any number of pieces arrives unchanged', async () => {
     nearest: fc.uint8Array({ maxLength: 6_000, size: 'max' })
   })
   await fc.assert(
-    fc.property(reports, (one) => assert.deepEqual(plain(decodeAnswers(answersOf(one))), plain(one))),
+    fc.property(reports, (one) =>
+      assert.deepEqual(plain(decodeAnswers(answersOf(one))), plain(one))
+    ),
     SEEDED
   )
 })
@@ -226,7 +268,8 @@ test('a hostile report is refused, or holds no more than it should', async () =>
     fc.property(fc.uint8Array({ max: 3, maxLength: 40 }), (content) => {
       const report = unlessThrown(() => decode(content))
       return (
-        report === undefined || Buffer.concat([...report.addresses, report.nearest]).length < content.length
+        report === undefined ||
+        Buffer.concat([...report.addresses, report.nearest]).length < content.length
       )
     }),
     SEEDED
@@ -237,9 +280,20 @@ test('the position and the piece reach the node, and the sign of its key is igno
   const asked: Uint8Array[] = []
   const long = { ...REPORT, nearest: bytes(2_000) }
   const answerer = new Answerer(key.raw, (position) => (asked.push(position) ? long : undefined))
-  const { message, readAnswer } = writeQuestion(TERMS, encodeQuestion({ piece: 1, position: POSITION }))
-  const answer = answerer.answer(withHeader(TERMS, message), '192.0.2.1', { ...TERMS, psks: [TERMS.psk] }, 0)!
-  assert.deepEqual([[...asked[0]!], [...readAnswer(answer)]], [[...POSITION], [...encodeAnswer(long, 1)]])
+  const { message, readAnswer } = writeQuestion(
+    TERMS,
+    encodeQuestion({ piece: 1, position: POSITION })
+  )
+  const answer = answerer.answer(
+    withHeader(TERMS, message),
+    '192.0.2.1',
+    { ...TERMS, psks: [TERMS.psk] },
+    0
+  )!
+  assert.deepEqual(
+    [[...asked[0]!], [...readAnswer(answer)]],
+    [[...POSITION], [...encodeAnswer(long, 1)]]
+  )
   const { raw } = key.publicKey
   assert.deepEqual(staticKeyOf(raw.with(31, raw[31]! ^ 128)), TERMS.staticKey)
 })

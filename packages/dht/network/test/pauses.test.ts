@@ -7,7 +7,11 @@ import { setTimeout } from 'node:timers/promises'
 import { Pauses } from '../src/peers/pauses.ts'
 
 /** Returns the seconds after which a silent connection is given up, if its timeout is ten. @param serve absent: nobody listens */
-async function keptFor(t: TestContext, serve?: (socket: Socket) => void, ip = '127.0.0.1'): Promise<number> {
+async function keptFor(
+  t: TestContext,
+  serve?: (socket: Socket) => void,
+  ip = '127.0.0.1'
+): Promise<number> {
   const server = createServer((socket) => serve?.(socket.resume())).listen(0, '127.0.0.1')
   await once(server, 'listening')
   const address = `/ip4/127.0.0.1/tcp/${(server.address() as AddressInfo).port}`
@@ -15,7 +19,12 @@ async function keptFor(t: TestContext, serve?: (socket: Socket) => void, ip = '1
   if (serve === undefined) server.close()
   t.mock.timers.enable({ apis: ['setInterval'] })
   const pauses = new Pauses({ addressesOf: () => [address], onPaused() {}, onResumed() {} })
-  const connection = { direct: true, remotePeer: 'b', remoteAddr: `/ip4/${ip}/tcp/50000`, timeline: {} }
+  const connection = {
+    direct: true,
+    remotePeer: 'b',
+    remoteAddr: `/ip4/${ip}/tcp/50000`,
+    timeline: {}
+  }
   const giveUp = t.mock.fn()
   t.after(pauses.timer(connection as never, 10_000, giveUp))
   let ms = 0

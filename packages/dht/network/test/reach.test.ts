@@ -28,7 +28,11 @@ const HIDDEN: Tuning = { listen: [], redialFirstMs: 20, redialMaxMs: 200 }
 const PATIENT: Tuning = { ...HIDDEN, dialTimeoutMs: 60_000 }
 
 /** Sends a frame until it arrives. The sender is told of each one that cannot be sent. */
-async function deliver(text: string, [from, atFrom]: [Network, Recorder], [to, atTo]: [Network, Recorder]) {
+async function deliver(
+  text: string,
+  [from, atFrom]: [Network, Recorder],
+  [to, atTo]: [Network, Recorder]
+) {
   const hasArrived = (): boolean => atTo.texts().includes(text)
   while (!hasArrived()) {
     const { lost } = atFrom
@@ -69,7 +73,10 @@ it('a node that others can dial leaves a busy peer alone for a minute', async (t
   const before = asked()
   // Each new peer makes the node check its reachability. The first also proves it, so the node gives up its relay before the second comes.
   for (let peers = 0; peers < 2; peers++) {
-    const other = await startNode(new Recorder(), { listen: [], bootstrap: laptop.addresses().slice(0, 1) })
+    const other = await startNode(new Recorder(), {
+      listen: [],
+      bootstrap: laptop.addresses().slice(0, 1)
+    })
     await until(() => laptop.peers().some(({ id }) => id === other.self), 'the meeting')
   }
   assert.deepEqual(relaysOf(laptop), [])
@@ -79,7 +86,10 @@ it('a node that others can dial leaves a busy peer alone for a minute', async (t
 it('a peer that has dialled a name confirms the port of that connection, and dials no other', async (t) => {
   const first = await startNode(new Recorder())
   const port = Number(first.addresses()[0]!.split('/')[4])
-  const peer = await startNode(new Recorder(), { listen: [], bootstrap: [`/dns4/localhost/tcp/${port}`] })
+  const peer = await startNode(new Recorder(), {
+    listen: [],
+    bootstrap: [`/dns4/localhost/tcp/${port}`]
+  })
   await until(() => peer.peers().some(({ connected }) => connected), 'the meeting')
   const dial = t.mock.method(peer.libp2p, 'dial')
   const ask = (port: number, isWebSocket = false) =>
@@ -248,7 +258,11 @@ describe('a relayed connection', () => {
     // On a busy machine the old stream may need long to end.
     const patient: Tuning = { joinTimeoutMs: 0, settleTimeoutMs: 60_000 }
     const [atHidden, atOpen] = [new Recorder(), new Recorder()]
-    const hidden = await startNode(atHidden, { ...HIDDEN, ...patient, bootstrap: relay.addresses() })
+    const hidden = await startNode(atHidden, {
+      ...HIDDEN,
+      ...patient,
+      bootstrap: relay.addresses()
+    })
     await until(() => relaysOf(hidden).length > 0, 'its relay')
     const open = await startNode(atOpen, patient)
     open.learn(hidden.self, hidden.addresses())
@@ -272,7 +286,11 @@ describe('a node behind a relay', () => {
     '/ip4/203.0.113.7/tcp/1/p2p/12D3KooWLoSG7mFMvkiUuRQDPaTWQCUmQG6bkzuXXLTwV4yyFr99/p2p-circuit'
   const own = new OwnNetworks({ lan: [{ ...lan, family: 'IPv4', internal: false }] })
   for (const [what, addresses, expected] of [
-    ['dials a peer that has no relays anywhere', ['/ip4/203.0.113.8/tcp/1'], ['/ip4/203.0.113.8/tcp/1']],
+    [
+      'dials a peer that has no relays anywhere',
+      ['/ip4/203.0.113.8/tcp/1'],
+      ['/ip4/203.0.113.8/tcp/1']
+    ],
     [
       'dials one that has in its own network only',
       ['/ip4/192.168.1.9/tcp/1', '/ip4/10.0.0.9/tcp/1', relayed],

@@ -14,7 +14,12 @@ const at = (version: 4 | 6, host: number, port = 4001): string =>
 const [OWN_4, OWN_6, LOOPBACK] = [at(4, 1), at(6, 1), '/ip4/127.0.0.1/tcp/4001']
 
 /** A server that listens on wildcards, so that libp2p advertises only its loopback address. @param open where a dial-back succeeds */
-function server(t: TestContext, open: string[], listening = [OWN_4, OWN_6], announced: string[] = []) {
+function server(
+  t: TestContext,
+  open: string[],
+  listening = [OWN_4, OWN_6],
+  announced: string[] = []
+) {
   t.mock.method(OwnNetworks.prototype, 'isOwn', (ip: string) =>
     /^(12\.1\.0\.2|2d00:1::2|127\.0\.0\.1)$/.test(ip)
   )
@@ -26,21 +31,29 @@ function server(t: TestContext, open: string[], listening = [OWN_4, OWN_6], anno
     peerId: '12D3KooWNpALJ2ssHph3tbxR3mXLhRGz6rpE4tcp81QNfziqyckV',
     addEventListener() {},
     getMultiaddrs: () => reachability.announce([multiaddr(LOOPBACK)]),
-    dial: (address: unknown) => Promise.reject(dialled.push(String(address).replace(/\/p2p.*/, ''))),
+    dial: (address: unknown) =>
+      Promise.reject(dialled.push(String(address).replace(/\/p2p.*/, ''))),
     services: { push: { push: pushes } }
   }
-  const ask = t.mock.fn(async ({ remoteAddr }: { remoteAddr: unknown }, { port }: DialBackRequest) => {
-    asked.push(String(remoteAddr))
-    const tried = at(familyOf(String(remoteAddr)) === 'IPv4' ? 4 : 6, 1, port)
-    return { at: tried, isOpen: open.includes(tried) }
-  })
+  const ask = t.mock.fn(
+    async ({ remoteAddr }: { remoteAddr: unknown }, { port }: DialBackRequest) => {
+      asked.push(String(remoteAddr))
+      const tried = at(familyOf(String(remoteAddr)) === 'IPv4' ? 4 : 6, 1, port)
+      return { at: tried, isOpen: open.includes(tried) }
+    }
+  )
   const reachability: Reachability = new Reachability(host as never, { ask } as never, announced, {
     listening: () => [LOOPBACK, ...listening].map((one) => multiaddr(one)),
     isVisitor: () => false
   })
   t.after(() => reachability.stop())
   let peers = 0
-  const meet = async (address: string, direction = 'outbound', others: string[] = [], seenAs = OWN_4) => {
+  const meet = async (
+    address: string,
+    direction = 'outbound',
+    others: string[] = [],
+    seenAs = OWN_4
+  ) => {
     const remotePeer = `${host.peerId.slice(0, -1)}${'abcdefgh'[peers++]}`
     const connection = { direct: true, direction, remoteAddr: multiaddr(address), remotePeer }
     reachability.onAdmitted(Object.assign(new EventTarget(), connection) as never, {
@@ -59,7 +72,10 @@ function server(t: TestContext, open: string[], listening = [OWN_4, OWN_6], anno
 
 it('each version has its own verdict, and only a proved address is advertised', async (t) => {
   const { reachability, meet, advertised, listed, pushes } = server(t, [OWN_6])
-  assert.deepEqual([advertised(), listed(), reachability.invitations], [[], [OWN_4, OWN_6], [OWN_4, OWN_6]])
+  assert.deepEqual(
+    [advertised(), listed(), reachability.invitations],
+    [[], [OWN_4, OWN_6], [OWN_4, OWN_6]]
+  )
   await meet(at(4, 2))
   assert.deepEqual(reachability.view.byIpVersion, { IPv4: 'no', IPv6: 'unknown' })
   assert.deepEqual([reachability.isClosed, listed(), pushes.mock.callCount()], [true, [], 0])
@@ -177,7 +193,11 @@ it('until there is a verdict, a node counts as closed only if a peer sees anothe
 it('peers are dialled in the other version one at a time, until one answers', async (t) => {
   const { meet, host } = server(t, [OWN_4])
   const first = Promise.withResolvers<never>()
-  const dial = t.mock.method(host, 'dial', (): Promise<never> => Promise.resolve(undefined as never))
+  const dial = t.mock.method(
+    host,
+    'dial',
+    (): Promise<never> => Promise.resolve(undefined as never)
+  )
   dial.mock.mockImplementationOnce(() => first.promise)
   for (const peer of [2, 3, 4]) await meet(at(4, peer), 'outbound', [at(4, peer), at(6, peer)])
   assert.equal(dial.mock.callCount(), 1)

@@ -33,7 +33,8 @@ export class Recorder implements NetworkEvents {
   }
 
   onDisconnected(peer: NodeId): void {
-    if (!this.connected.delete(peer)) throw new Error(`${peer} disconnected without having been connected`)
+    if (!this.connected.delete(peer))
+      throw new Error(`${peer} disconnected without having been connected`)
     this.disconnected.push(peer)
     this.#wake()
   }

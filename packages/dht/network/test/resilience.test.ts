@@ -47,7 +47,10 @@ describe('a bootstrap node', () => {
     const bootstrap = [`/ip4/127.0.0.1/tcp/${(silent.address() as AddressInfo).port}`]
     const waiting = await startNode(new Recorder(), { ...QUICK, bootstrap })
     assert.equal(waiting.unmet, Number.POSITIVE_INFINITY)
-    const refused = await startNode(new Recorder(), { ...QUICK, bootstrap: ['/ip4/127.0.0.1/tcp/1'] })
+    const refused = await startNode(new Recorder(), {
+      ...QUICK,
+      bootstrap: ['/ip4/127.0.0.1/tcp/1']
+    })
     await until(() => refused.unmet === 0, 'the refusal')
     await stop(waiting, refused)
   })
@@ -153,7 +156,10 @@ describe('a peer', () => {
     await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve))
     t.after(() => silent.close())
     const peer = await startNode(new Recorder(), { listen: ['/ip4/127.0.0.1/tcp/0'] })
-    const addresses = [`/ip4/127.0.0.1/tcp/${(silent.address() as AddressInfo).port}`, ...peer.addresses()]
+    const addresses = [
+      `/ip4/127.0.0.1/tcp/${(silent.address() as AddressInfo).port}`,
+      ...peer.addresses()
+    ]
     const recorder = new Recorder()
     await startNode(recorder, {
       dialTimeoutMs: 500,
@@ -172,7 +178,9 @@ describe('a peer', () => {
     })
     await new Promise<void>((resolve) => slow.listen(0, '127.0.0.1', resolve))
     t.after(() => slow.close())
-    const met = new Map([[peer.self, [`/ip4/127.0.0.1/tcp/${(slow.address() as AddressInfo).port}`]]])
+    const met = new Map([
+      [peer.self, [`/ip4/127.0.0.1/tcp/${(slow.address() as AddressInfo).port}`]]
+    ])
     const recorder = new Recorder()
     const node = await startNode(recorder, { met, joinTimeoutMs: 60_000, dialTimeoutMs: 60_000 })
     assert.ok(recorder.connected.has(peer.self))
@@ -185,7 +193,11 @@ describe('a peer', () => {
   })
 
   it('that is silent does not hold up the restart of a node that has reached another peer', async (t) => {
-    const patient: Tuning = { joinTimeoutMs: 120_000, dialTimeoutMs: 120_000, lookupTimeoutMs: 120_000 }
+    const patient: Tuning = {
+      joinTimeoutMs: 120_000,
+      dialTimeoutMs: 120_000,
+      lookupTimeoutMs: 120_000
+    }
     const recorder = new Recorder()
     const peer = await startNode(recorder, patient)
     const paused = await startEcho(peer.addresses())
@@ -226,9 +238,15 @@ describe('a peer', () => {
   it('is pinged if it leaves a frame unanswered, but not after an answer to its own', async (t) => {
     t.mock.timers.enable({ apis: ['setInterval'] })
     const ping = t.mock.fn(async () => {})
-    const connections = ['asks', 'silent'].map((remotePeer) => ({ remotePeer, timeline: { open: 0 } }))
+    const connections = ['asks', 'silent'].map((remotePeer) => ({
+      remotePeer,
+      timeline: { open: 0 }
+    }))
     for (const { timeline } of connections) byTimeline.set(timeline, { muxer: { ping } } as never)
-    const silence = new Silence({ addEventListener() {}, getConnections: () => connections } as never, 1_000)
+    const silence = new Silence(
+      { addEventListener() {}, getConnections: () => connections } as never,
+      1_000
+    )
     silence.received('asks')
     silence.sent('asks')
     t.mock.timers.tick(200)

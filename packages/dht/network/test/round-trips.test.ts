@@ -34,7 +34,8 @@ async function start(options: Tuning) {
 /** It echoes frames, but only those of a peer that has been reported as connected. */
 async function startHome(options: Tuning) {
   const home = await start(options)
-  home.events.answer = (from, frame) => home.events.connected.has(from) && home.network.send(from, frame)
+  home.events.answer = (from, frame) =>
+    home.events.connected.has(from) && home.network.send(from, frame)
   return home
 }
 
@@ -47,7 +48,10 @@ async function pair(cluster = CLUSTER, options: Tuning = {}) {
 }
 
 /** Lets the visitor meet the home, and part from it. */
-async function part(t: TestContext, { home, visitor }: Awaited<ReturnType<typeof pair>>): Promise<void> {
+async function part(
+  t: TestContext,
+  { home, visitor }: Awaited<ReturnType<typeof pair>>
+): Promise<void> {
   const connection = await visitor.host.dial(home.host.peerId)
   await until(() => visitor.events.connected.size + home.events.connected.size === 2)
   const agreed = t.mock.method(IdleConnections.prototype, 'hasParted', () => true)
@@ -65,28 +69,33 @@ function halfDuplex(t: TestContext, { services: { upgrader } }: Host) {
   const pass = (way: keyof typeof held, deliver: () => void) =>
     open === way ? deliver() : held[way].push(deliver)
   const upgrade = upgrader.upgradeOutbound.bind(upgrader)
-  const hook = t.mock.method(upgrader, 'upgradeOutbound', (...[raw, options]: Parameters<typeof upgrade>) => {
-    hook.mock.restore()
-    const socket = raw as typeof raw & { onData(data: Uint8Array): void }
-    const [send, receive] = [socket.send.bind(socket), socket.onData.bind(socket)]
-    socket.send = (data: Parameters<MessageStream['send']>[0]) => {
-      const copy = Buffer.from(data.subarray())
-      pass('out', () => send(copy))
-      return true
+  const hook = t.mock.method(
+    upgrader,
+    'upgradeOutbound',
+    (...[raw, options]: Parameters<typeof upgrade>) => {
+      hook.mock.restore()
+      const socket = raw as typeof raw & { onData(data: Uint8Array): void }
+      const [send, receive] = [socket.send.bind(socket), socket.onData.bind(socket)]
+      socket.send = (data: Parameters<MessageStream['send']>[0]) => {
+        const copy = Buffer.from(data.subarray())
+        pass('out', () => send(copy))
+        return true
+      }
+      socket.onData = (data) => {
+        returned = Buffer.concat([returned, data.subarray()])
+        pass('back', () => receive(data))
+      }
+      return upgrade(raw, options)
     }
-    socket.onData = (data) => {
-      returned = Buffer.concat([returned, data.subarray()])
-      pass('back', () => receive(data))
-    }
-    return upgrade(raw, options)
-  })
+  )
   const flight = async (way: keyof typeof held, hasArrived: () => unknown): Promise<void> => {
     open = way
     for (const deliver of held[way].splice(0)) deliver()
     await until(hasArrived, undefined, 30_000)
   }
   const hasNoiseReply = () =>
-    returned.length > ECHO_BYTES + 2 && returned.length === ECHO_BYTES + 2 + returned.readUInt16BE(ECHO_BYTES)
+    returned.length > ECHO_BYTES + 2 &&
+    returned.length === ECHO_BYTES + 2 + returned.readUInt16BE(ECHO_BYTES)
   return {
     /** The first round trip after that of TCP. */
     async encrypt(): Promise<void> {
@@ -125,7 +134,8 @@ describe('on a new connection', () => {
     const [wire, haveSent] = [halfDuplex(t, visitor.host), countMessages(t)]
     let [isAnswered, isFound] = [false, false]
     home.host.use((stream, connection, next) => {
-      if (stream.protocol === KAD_PROTOCOL) stream.addEventListener('idle', () => (isAnswered = true))
+      if (stream.protocol === KAD_PROTOCOL)
+        stream.addEventListener('idle', () => (isAnswered = true))
       next(stream, connection)
     })
     visitor.network.send(home.network.self, bytes('request'))
@@ -245,7 +255,11 @@ describe('on a new connection', () => {
       () => haveSent(3),
       () => haveSent(5)
     )
-    assert.ok(visitor.host.getConnections()[0]!.streams.every(({ protocol }) => protocol !== HALLEY_PROTOCOL))
+    assert.ok(
+      visitor.host
+        .getConnections()[0]!
+        .streams.every(({ protocol }) => protocol !== HALLEY_PROTOCOL)
+    )
     await wire.roundTrip(
       () => haveSent(6),
       () => visitor.events.connected.size === 1

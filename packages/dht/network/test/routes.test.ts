@@ -80,7 +80,11 @@ for (const [name, [connect, address]] of Object.entries(ROUTES))
     }
 
     /** Resolves when a round trip has left the writer waiting where it was. Fails as soon as it has written more than the limit. */
-    async function stalled(stream: Stream, written: { bytes: number }, limit: number): Promise<void> {
+    async function stalled(
+      stream: Stream,
+      written: { bytes: number },
+      limit: number
+    ): Promise<void> {
       for (let before = -1; before !== written.bytes || !stream.writableNeedsDrain;) {
         before = written.bytes
         for (let trip = 0; trip < 3; trip++) await ping(connection, 60_000)
@@ -98,7 +102,9 @@ for (const [name, [connect, address]] of Object.entries(ROUTES))
       }
       // Small frames may overtake large ones.
       const inLanes = (all: Uint8Array[]) =>
-        Buffer.concat(all.toSorted((a, b) => Number(a.length === largest) - Number(b.length === largest)))
+        Buffer.concat(
+          all.toSorted((a, b) => Number(a.length === largest) - Number(b.length === largest))
+        )
       for (const { events } of [near, far]) {
         await events.until('all frames', () => events.frames.length === frames.length)
         assert.ok(inLanes(events.frames.map(({ frame }) => frame)).equals(inLanes(frames)))
@@ -122,7 +128,10 @@ for (const [name, [connect, address]] of Object.entries(ROUTES))
       if (connection.direct) await direct
       else await assert.rejects(direct, /ECONNREFUSED/)
       await assert.rejects(far.host.dial([closed], { force: true }))
-      await assert.rejects(far.host.dial([closed, multiaddr(`/p2p/${far.host.peerId}`)]), /same peer id/)
+      await assert.rejects(
+        far.host.dial([closed, multiaddr(`/p2p/${far.host.peerId}`)]),
+        /same peer id/
+      )
     })
 
     it('one write may be larger than any window', async () => {

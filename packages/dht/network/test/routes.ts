@@ -26,12 +26,19 @@ async function startEnd(options: Tuning): Promise<End> {
 
 async function direct(address: string, options: Tuning = {}): Promise<[End, End]> {
   const listener = await startEnd({ ...options, listen: [address] })
-  return [await startEnd({ ...options, listen: [], bootstrap: listener.network.addresses() }), listener]
+  return [
+    await startEnd({ ...options, listen: [], bootstrap: listener.network.addresses() }),
+    listener
+  ]
 }
 
 /** One end reaches the relay over TCP, and the other over WebSocket. The tests send faster than its rate. */
 async function relayed(options: Tuning = {}): Promise<[End, End]> {
-  const relay = await startEnd({ ...options, listen: [TCP, WEBSOCKET], relayBytesPerSecond: 4_000_000 })
+  const relay = await startEnd({
+    ...options,
+    listen: [TCP, WEBSOCKET],
+    relayBytesPerSecond: 4_000_000
+  })
   const behind = (isWebSocket: boolean) => {
     const bootstrap = relay.network.addresses().filter((one) => one.includes('/ws') === isWebSocket)
     return startEnd({ ...options, listen: [], bootstrap })
@@ -44,10 +51,10 @@ async function relayed(options: Tuning = {}): Promise<[End, End]> {
 
 /** The connection that punching ends with. Nodes on loopback do not punch by themselves; `npm run nat` has routers. */
 async function punched(options: Tuning = {}): Promise<[End, End]> {
-  const ends = [await startEnd({ ...options, listen: [] }), await startEnd({ ...options, listen: [] })] as [
-    End,
-    End
-  ]
+  const ends = [
+    await startEnd({ ...options, listen: [] }),
+    await startEnd({ ...options, listen: [] })
+  ] as [End, End]
   const host = '127.0.0.1'
   const sockets = await Promise.all(ends.map(() => UdpSocket.open(host)))
   const upgrades = ends.map(({ host: libp2p }, at) => {
@@ -70,9 +77,10 @@ async function punched(options: Tuning = {}): Promise<[End, End]> {
 }
 
 /** By name: how to connect, and what the address of such a connection looks like. */
-export const ROUTES: Record<string, readonly [(options?: Tuning) => Promise<[End, End]>, RegExp]> = {
-  TCP: [(options) => direct(TCP, options), /\/tcp\/\d+\/p2p\/\w+$/],
-  WebSocket: [(options) => direct(WEBSOCKET, options), /\/ws\/p2p\/\w+$/],
-  'a relay': [relayed, /\/p2p-circuit\//],
-  'a punched hole': [punched, /\/udp\//]
-}
+export const ROUTES: Record<string, readonly [(options?: Tuning) => Promise<[End, End]>, RegExp]> =
+  {
+    TCP: [(options) => direct(TCP, options), /\/tcp\/\d+\/p2p\/\w+$/],
+    WebSocket: [(options) => direct(WEBSOCKET, options), /\/ws\/p2p\/\w+$/],
+    'a relay': [relayed, /\/p2p-circuit\//],
+    'a punched hole': [punched, /\/udp\//]
+  }

@@ -9,7 +9,12 @@ import { until } from '../../../../test/support/wait.ts'
 import { tuned } from '../src/options.ts'
 import { nodePosition } from '../src/overlay/nearest.ts'
 import { Redialer } from '../src/peers/redialer.ts'
-import { HANDSHAKE_PROTOCOL, RELAY_PROTOCOL, RELAYED_PROTOCOL, streamLimit } from '../src/protocol.ts'
+import {
+  HANDSHAKE_PROTOCOL,
+  RELAY_PROTOCOL,
+  RELAYED_PROTOCOL,
+  streamLimit
+} from '../src/protocol.ts'
 import { JsonChannel } from '../src/reach/json-channel.ts'
 import { readRefusal, readSignal } from '../src/reach/messages.ts'
 import { endpointOf } from '../src/reach/own-networks.ts'
@@ -63,7 +68,10 @@ describe('shares', () => {
 })
 
 describe('a relay', () => {
-  const ask = async (connection: Connection, request: object): Promise<[string | undefined, Stream]> => {
+  const ask = async (
+    connection: Connection,
+    request: object
+  ): Promise<[string | undefined, Stream]> => {
     const stream = await connection.newStream(RELAY_PROTOCOL, { maxOutboundStreams: 1_000 })
     const channel = new JsonChannel(stream, LONG_MS)
     await channel.send(request)
@@ -80,7 +88,10 @@ describe('a relay', () => {
     }
     await client.handle(RELAYED_PROTOCOL, accept, { ...streamLimit(1_000), force: true })
     await ask(await client.dial(addressOf(relay)), {})
-    const [request, connection] = [{ to: client.peerId.toString() }, await greedy.dial(addressOf(relay))]
+    const [request, connection] = [
+      { to: client.peerId.toString() },
+      await greedy.dial(addressOf(relay))
+    ]
     let connected = 0
     while ((await ask(connection, request))[0] === undefined) connected++
     assert.equal(connected, 86)
@@ -99,7 +110,8 @@ describe('a relay', () => {
 
   it('has room for a thousand laptops and two other servers by default, even at one address', () => {
     const connections = new Shares(tuned({}).maxConnections)
-    for (let peer = 0; peer < 1_002; peer++) assert.ok(connections.tryTake([`peer ${peer}`, 'address proxy']))
+    for (let peer = 0; peer < 1_002; peer++)
+      assert.ok(connections.tryTake([`peer ${peer}`, 'address proxy']))
   })
 })
 
@@ -115,7 +127,8 @@ describe('inbound connections', () => {
 
   it('of one address leave room for others', async (t) => {
     const node = await startNode(new Recorder(), { maxConnections: 10 })
-    for (let peers = 0; peers < 8; peers++) await (await startHost(t)).services.ping.ping(addressOf(node))
+    for (let peers = 0; peers < 8; peers++)
+      await (await startHost(t)).services.ping.ping(addressOf(node))
     await assert.rejects((await startHost(t)).services.ping.ping(addressOf(node)))
   })
 
@@ -147,7 +160,9 @@ describe('inbound connections', () => {
     const recorder = new Recorder()
     const node = await startNode(recorder, patient)
     const connection = await (await mute(t)).dial(addressOf(node))
-    const streams = await Promise.all(Array.from({ length: 8 }, () => connection.newStream(RELAY_PROTOCOL)))
+    const streams = await Promise.all(
+      Array.from({ length: 8 }, () => connection.newStream(RELAY_PROTOCOL))
+    )
     for (const stream of streams) stream.send(new Uint8Array(2 ** 18))
     await until(() => connection.status !== 'open', 'the end of the connection')
     assert.equal(node.reach?.().relaying.clients, 0)

@@ -83,7 +83,10 @@ describe("a silent connection with a program's stream", { timeout: 120_000 }, ()
     const events = eventsOf(near.libp2p, 'peer:disconnect', 'peer:connect')
     void checkAlive(connection, 100)
     await until(() => isStalled(connection), 'the stall')
-    assert.deepEqual([events, near.libp2p.getPeers(), writer.status], [['peer:disconnect'], [], 'open'])
+    assert.deepEqual(
+      [events, near.libp2p.getPeers(), writer.status],
+      [['peer:disconnect'], [], 'open']
+    )
     connection.abort(new Error('silent for too long'))
     await until(() => near.libp2p.getConnections().length === 0, 'the end')
     assert.deepEqual(events, ['peer:disconnect'])
@@ -149,7 +152,10 @@ describe("a silent connection with a program's stream", { timeout: 120_000 }, ()
     await until(() => isStalled(connection), 'the stall')
     const dial = (force = false) => near.libp2p.dial(far.libp2p.peerId, { force })
     const [one, other] = await Promise.all([dial(), dial()])
-    assert.deepEqual([one === connection, one === other, (await dial(true)) === one], [false, true, false])
+    assert.deepEqual(
+      [one === connection, one === other, (await dial(true)) === one],
+      [false, true, false]
+    )
   })
 
   it('makes its peer count as connected again when it answers', async (t) => {
@@ -183,7 +189,11 @@ describe("a silent connection with a program's stream", { timeout: 120_000 }, ()
       () => {}
     )
     void checkAlive(connection, 100)
-    await until(() => connection.status !== 'open' && farEnd.status !== 'open', 'both ends', STALL_MS - 5_000)
+    await until(
+      () => connection.status !== 'open' && farEnd.status !== 'open',
+      'both ends',
+      STALL_MS - 5_000
+    )
   })
 
   it('is awaited by a stop if it holds the bytes of a closed stream', async (t) => {
@@ -196,7 +206,10 @@ describe("a silent connection with a program's stream", { timeout: 120_000 }, ()
     const stopped = near.stop()
     assert.equal(await Promise.race([stopped, setTimeout(4_500, 'it waits')]), 'it waits')
     line.resume()
-    const [chunks] = await Promise.all([Array.fromAsync(reader, (chunk) => chunk.subarray()), stopped])
+    const [chunks] = await Promise.all([
+      Array.fromAsync(reader, (chunk) => chunk.subarray()),
+      stopped
+    ])
     assert.equal(`${Buffer.concat(chunks)}`, 'late')
   })
 
@@ -213,7 +226,10 @@ describe("a silent connection with a program's stream", { timeout: 120_000 }, ()
     line.pause()
     void checkAlive(connection, 100)
     await until(() => isStalled(connection), 'the stall')
-    assert.equal(await Promise.race([near.stop(), setTimeout(9_000, 'it waits', { ref: false })]), undefined)
+    assert.equal(
+      await Promise.race([near.stop(), setTimeout(9_000, 'it waits', { ref: false })]),
+      undefined
+    )
   })
 
   it('is kept for the last bytes of a stream that both ends have closed', async () => {
@@ -252,7 +268,11 @@ describe("a service's stream on a silent connection", { timeout: 120_000 }, () =
     const options = { dialTimeoutMs: 60_000, relayConnections: 0 }
     const far = await startNode(new Recorder(), options)
     await far.libp2p.handle([FEED, PROTOCOL], () => {})
-    const near = await startNode(new Recorder(), { ...options, listen: [], bootstrap: far.addresses() })
+    const near = await startNode(new Recorder(), {
+      ...options,
+      listen: [],
+      bootstrap: far.addresses()
+    })
     const service: { connection?: Connection; isOpen?: boolean } = {}
     await near.libp2p.register(FEED, {
       async onConnect(_, connection) {
@@ -286,7 +306,11 @@ describe("a service's stream on a silent connection", { timeout: 120_000 }, () =
     await identified
     line.pause()
     void checkAlive(connection, 100)
-    await until(() => service.isOpen && service.connection === second, 'the second stream', STALL_MS - 5_000)
+    await until(
+      () => service.isOpen && service.connection === second,
+      'the second stream',
+      STALL_MS - 5_000
+    )
     assert.ok(isStalled(connection))
     line.resume()
   })

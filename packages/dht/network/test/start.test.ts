@@ -57,16 +57,26 @@ describe('a node that cannot start says why', () => {
   }
 
   for (const [option, address, reason] of [
-    ['bootstrap', '/ip4/127.0.0.1/udp/1/quic-v1', 'no transport of this node can dial /udp/quic-v1;'],
+    [
+      'bootstrap',
+      '/ip4/127.0.0.1/udp/1/quic-v1',
+      'no transport of this node can dial /udp/quic-v1;'
+    ],
     ['bootstrap', '/ip4/127.0.0.1/tcp/1/http', 'no transport of this node can dial /tcp/http;'],
     ['bootstrap', '/memory/a', 'no transport of this node can dial /memory;'],
     ['bootstrap', '/dns4/localhost', 'it must name a /tcp port'],
     ['announce', '/ip4/127.0.0.1/tcp/443/tls', 'no transport of this node can dial /tcp/tls;'],
-    ['listen', '/ip4/127.0.0.1/udp/0/quic-v1', 'no transport of this node can listen on /udp/quic-v1;'],
+    [
+      'listen',
+      '/ip4/127.0.0.1/udp/0/quic-v1',
+      'no transport of this node can listen on /udp/quic-v1;'
+    ],
     ['listen', '/ip4/127.0.0.1/tcp/0/wss', 'the node has no certificate']
   ] as const)
     it(`no transport for ${address} in ${option}`, async () => {
-      const options = { [option]: option === 'listen' ? ['/ip4/127.0.0.1/tcp/0', address] : [address] }
+      const options = {
+        [option]: option === 'listen' ? ['/ip4/127.0.0.1/tcp/0', address] : [address]
+      }
       await assert.rejects(
         startNode(new Recorder(), options),
         refused('BAD_MULTIADDR', new RegExp(`"${address}": ${reason}`))
@@ -75,13 +85,18 @@ describe('a node that cannot start says why', () => {
 
   it('but an odd address with a TCP port is accepted beside a usable one', async () => {
     const addresses = ['/ip4/127.0.0.1/tcp/1', '/ip4/127.0.0.1/tcp/1/http']
-    await assert.doesNotReject(startNode(new Recorder(), { announce: addresses, bootstrap: addresses }))
+    await assert.doesNotReject(
+      startNode(new Recorder(), { announce: addresses, bootstrap: addresses })
+    )
   })
 
   it('the port of a WebSocket is in use', async () => {
     const first = await startNode(new Recorder(), { listen: ['/ip4/127.0.0.1/tcp/0/ws'] })
     const listen = first.addresses().map((address) => address.replace(/\/p2p\/.*/, ''))
-    await assert.rejects(startNode(new Recorder(), { listen }), refused('PORT_IN_USE', /127.0.0.1:\d+ is/))
+    await assert.rejects(
+      startNode(new Recorder(), { listen }),
+      refused('PORT_IN_USE', /127.0.0.1:\d+ is/)
+    )
   })
 
   it('an invalid key', async () => {
@@ -96,7 +111,10 @@ describe('a node that cannot start says why', () => {
       () => tuned({ redialMaxMs: 1 }),
       refused('BAD_OPTION', /redialMaxMs is 1; it must be between 10 and/)
     )
-    assert.throws(() => tuned({ maxFrameBytes: Number.NaN }), refused('BAD_OPTION', /maxFrameBytes/))
+    assert.throws(
+      () => tuned({ maxFrameBytes: Number.NaN }),
+      refused('BAD_OPTION', /maxFrameBytes/)
+    )
   })
 })
 
@@ -119,7 +137,9 @@ describe('the table of options', () => {
     const files = (await readdir(source, { recursive: true })).filter(
       (file) => file.endsWith('.ts') && file !== 'options.ts'
     )
-    const code = (await Promise.all(files.map((file) => readFile(join(source, file), 'utf8')))).join('\n')
+    const code = (
+      await Promise.all(files.map((file) => readFile(join(source, file), 'utf8')))
+    ).join('\n')
     for (const name of Object.keys(NETWORK_OPTIONS)) {
       assert.match(code, new RegExp(`(tuning|[tT]iming)\\.${name}\\b`), name)
     }

@@ -37,7 +37,8 @@ it('a last frame arrives although the peer writes to the closed socket', async (
   const stream = await b.libp2p.dialProtocol(a.libp2p.peerId, '/chatter')
   // The first write is answered with a reset, and the second one fails.
   a.libp2p.addEventListener('connection:close', () => {
-    for (const text of ['one', 'two']) if (stream.writeStatus === 'writable') stream.send(bytes(text))
+    for (const text of ['one', 'two'])
+      if (stream.writeStatus === 'writable') stream.send(bytes(text))
   })
   await sayFarewell()
 })
@@ -61,6 +62,9 @@ it('a stop ends although the peer never reads the last frame', async (t) => {
   await at.until('its answer', () => at.frames.length === 1)
   echo.pause()
   a.send(echo.id, bytes('farewell'))
-  const outcome = await Promise.race([a.stop(), setTimeout(20_000, 'it still waits', { ref: false })])
+  const outcome = await Promise.race([
+    a.stop(),
+    setTimeout(20_000, 'it still waits', { ref: false })
+  ])
   assert.equal(outcome, undefined)
 })

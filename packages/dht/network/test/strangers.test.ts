@@ -50,14 +50,23 @@ async function greet(host: Host, node: Network, greeting: object): Promise<void>
   const stream = await host.dialProtocol(addressOf(node), HANDSHAKE_PROTOCOL)
   new Exchange(stream).send({ ...GREETING, ...greeting })
   assert.ok(
-    await askNearestBy(host.services.dht)(node.self, bytes('key'), AbortSignal.timeout(60_000), 60_000)
+    await askNearestBy(host.services.dht)(
+      node.self,
+      bytes('key'),
+      AbortSignal.timeout(60_000),
+      60_000
+    )
   )
 }
 
 async function start(): Promise<[Network, Recorder]> {
   const recorder = new Recorder()
   return [
-    await startNode(recorder, { cluster: CLUSTER, dialTimeoutMs: 60_000, lookupTimeoutMs: 120_000 }),
+    await startNode(recorder, {
+      cluster: CLUSTER,
+      dialTimeoutMs: 60_000,
+      lookupTimeoutMs: 120_000
+    }),
     recorder
   ]
 }
@@ -103,7 +112,10 @@ describe('a stranger', () => {
     const [[node], host] = [await start(), await startHost(t)]
     await host.handle('/ipfs/id/1.0.0', (stream) => stream.close(), { force: true })
     await host.dial(addressOf(node))
-    assert.deepEqual(await askNearestBy(host.services.dht)(node.self, bytes('key'), t.signal, 60_000), [])
+    assert.deepEqual(
+      await askNearestBy(host.services.dht)(node.self, bytes('key'), t.signal, 60_000),
+      []
+    )
   })
 
   it('does not make a node on its own wait for lookups', async (t) => {
@@ -111,7 +123,9 @@ describe('a stranger', () => {
     const host = await stranger(t, {})
     await host.unhandle(KAD_PROTOCOL)
     await greet(host, node, {})
-    assert.deepEqual(await Promise.race([node.closest('key', 3), nextTurn('it waits')]), [node.self])
+    assert.deepEqual(await Promise.race([node.closest('key', 3), nextTurn('it waits')]), [
+      node.self
+    ])
   })
 
   it('that gets itself dialled and refuses the node does not take it out of service', async (t) => {

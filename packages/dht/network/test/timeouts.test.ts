@@ -3,7 +3,11 @@ import { once } from 'node:events'
 import { test } from 'node:test'
 import type { DialTransportOptions, Transport } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
-import { afterAdaptiveTimeout, withAdaptiveTimeout, withDialTimeout } from '../src/libp2p/timeouts.ts'
+import {
+  afterAdaptiveTimeout,
+  withAdaptiveTimeout,
+  withDialTimeout
+} from '../src/libp2p/timeouts.ts'
 
 const untilAborted = async (signal: AbortSignal) => {
   if (!signal.aborted) await once(signal, 'abort')
@@ -19,7 +23,15 @@ test('on a node that keeps up, a timeout ends once and on time, unless it is can
     t.mock.timers.tick(ms)
     return ended.splice(0).join()
   }
-  assert.deepEqual([49, 1, 199, 3, 4_747, 1, 10_000].map(after), ['', '50', '', '250', '', '5000', ''])
+  assert.deepEqual([49, 1, 199, 3, 4_747, 1, 10_000].map(after), [
+    '',
+    '50',
+    '',
+    '250',
+    '',
+    '5000',
+    ''
+  ])
 })
 
 test('an attempt is aborted by its timeout or by its caller, and not after it has ended', async (t) => {

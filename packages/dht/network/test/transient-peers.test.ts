@@ -69,7 +69,10 @@ it('only strangers that are gone, and that the program has not marked, make room
 it('what the program has stored is there a year later', async (t) => {
   const [host, friend, other] = [await startHost(t), await startHost(t), await newId()]
   await host.peerStore.merge(friend.peerId, { multiaddrs: friend.getMultiaddrs() })
-  await host.peerStore.merge(other, { tags: { lasting: {}, brief: { ttl: HOUR_MS } }, protocols: ['/a'] })
+  await host.peerStore.merge(other, {
+    tags: { lasting: {}, brief: { ttl: HOUR_MS } },
+    protocols: ['/a']
+  })
   skipAhead(t, 365 * 24 * HOUR_MS)
   const { tags, protocols } = await host.peerStore.get(other)
   assert.deepEqual([...tags.keys(), ...protocols], ['lasting', '/a'])
@@ -103,18 +106,24 @@ it('what others say of a node replaces what they said before, and leaves the pro
   const directory = new Directory()
   const [host, id] = [await startHost(t, { directory }), await newId()]
   await host.peerStore.merge(id, { multiaddrs: [at(1)] })
-  const said = (round: number) => Array.from({ length: 16 }, (_, index) => `${at(16 * round + index + 1)}`)
+  const said = (round: number) =>
+    Array.from({ length: 16 }, (_, index) => `${at(16 * round + index + 1)}`)
   for (let round = 0; round < 8; round++) {
     directory.learn(`${id}`, said(round))
     await assert.rejects(host.dial(id))
   }
-  assert.deepEqual((await addressesOf(host, id)).sort(), [`${at(1)}`, ...said(6), ...said(7)].sort())
+  assert.deepEqual(
+    (await addressesOf(host, id)).sort(),
+    [`${at(1)}`, ...said(6), ...said(7)].sort()
+  )
 })
 
 it('an address that the store could not read back, or of a Unix socket, is not stored', async (t) => {
   const [host, id] = [await startHost(t), await newId()]
   const kept = `/p2p/${host.peerId}/p2p-circuit`
-  const multiaddrs = ['/unix/socket', '/ip4/127.0.0.1/ipcidr/999', kept].map((text) => multiaddr(text))
+  const multiaddrs = ['/unix/socket', '/ip4/127.0.0.1/ipcidr/999', kept].map((text) =>
+    multiaddr(text)
+  )
   await host.peerStore.merge(id, { multiaddrs })
   assert.deepEqual(await addressesOf(host, id), [kept])
 })
@@ -122,7 +131,10 @@ it('an address that the store could not read back, or of a Unix socket, is not s
 it('identify and its push pass on only usable addresses, and undo no write of the program', async (t) => {
   const odd = ['/unix/socket', '/dns/a\nb/tcp/1'].map((text) => multiaddr(text))
   let usable = at(1)
-  const [host, peer] = [await startHost(t), await startHost(t, { announced: () => [usable, ...odd] })]
+  const [host, peer] = [
+    await startHost(t),
+    await startHost(t, { announced: () => [usable, ...odd] })
+  ]
   const told: Multiaddr[][] = []
   host.addEventListener('peer:identify', ({ detail }) =>
     told.push(detail.listenAddrs, detail.signedPeerRecord!.addresses)

@@ -34,7 +34,12 @@ it('a node learns at which address others see it', async (t) => {
   const isAnswered = (text: string, bytes = 96) =>
     answerToSee(Buffer.from(text.padEnd(bytes)), observer) !== undefined
   assert.deepEqual(
-    [isAnswered('see c'), isAnswered('see c', 95), isAnswered('see no-token'), isAnswered('seen c')],
+    [
+      isAnswered('see c'),
+      isAnswered('see c', 95),
+      isAnswered('see no-token'),
+      isAnswered('seen c')
+    ],
     [true, false, false, false]
   )
 })
@@ -42,7 +47,10 @@ it('a node learns at which address others see it', async (t) => {
 it('two nodes that knock at the same time find the way, although one does not know the address of the other', async (t) => {
   const [a, b] = [await open(t), await open(t)]
   // The first node has the private address of the other one, too.
-  const ways = await Promise.all([a.probe([at(a), at(b)], A, LONG_MS), b.probe([NOBODY], B, LONG_MS)])
+  const ways = await Promise.all([
+    a.probe([at(a), at(b)], A, LONG_MS),
+    b.probe([NOBODY], B, LONG_MS)
+  ])
   assert.deepEqual(ways, [at(b), at(a)])
   const [one, other] = [a.connect(1, 2, ways[0]!), b.connect(2, 1, ways[1]!)]
   one.write(Buffer.from('hello'))

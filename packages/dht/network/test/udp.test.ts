@@ -18,7 +18,9 @@ const dualStack = hasIpv6 ? manyAddresses : { skip: 'this machine has no ::1' }
 
 /** Returns the machine's addresses, which the test may change. */
 function withAddresses(t: TestContext, ...ips: string[]): string[] {
-  const { mock } = t.mock.method(os, 'networkInterfaces', () => ({ lo: ips.map((address) => ({ address })) }))
+  const { mock } = t.mock.method(os, 'networkInterfaces', () => ({
+    lo: ips.map((address) => ({ address }))
+  }))
   syncBuiltinESMExports()
   t.after(() => {
     mock.restore()
@@ -40,7 +42,11 @@ async function client(t: TestContext) {
 }
 
 /** It passes on `via` unless it remembers. */
-async function echo(t: TestContext, ip: string, options: Partial<UdpOptions> = {}): Promise<UdpListener> {
+async function echo(
+  t: TestContext,
+  ip: string,
+  options: Partial<UdpOptions> = {}
+): Promise<UdpListener> {
   const listener = await listenUdp(
     { ip, port: 0 },
     (packet, { address, port }, via): void =>
@@ -65,7 +71,10 @@ test(
     const [{ local }, { ask }] = [await echo(t, '0.0.0.0'), await client(t)]
     assert.equal(await ask('127.0.0.2', local.port), '127.0.0.2')
     ips[0] = '127.0.0.3'
-    await until(async () => (await ask('127.0.0.3', local.port)) === '127.0.0.3', 'the new address to answer')
+    await until(
+      async () => (await ask('127.0.0.3', local.port)) === '127.0.0.3',
+      'the new address to answer'
+    )
     assert.equal(await ask('127.0.0.2', local.port), '127.0.0.1')
     await assert.rejects(take(local), { code: 'EADDRINUSE' })
   }
@@ -105,47 +114,54 @@ test('a listener takes a name, reports faults and failed sends, and ends with it
       listener.send(Buffer.alloc(bytes), { ip: '127.0.0.1', port }, (error) => resolve(!error))
     )
   const { port } = socket.address()
-  assert.deepEqual([await sent(1, port), await sent(1, 0), await sent(70_000, port)], [true, false, false])
+  assert.deepEqual(
+    [await sent(1, port), await sent(1, 0), await sent(70_000, port)],
+    [true, false, false]
+  )
   stopping.abort()
   assert.equal(await sent(1, port), false)
   await listenUdp(listener.local, received, options)
   await (await take(listener.local)).close()
 })
 
-test('a node reports a taken port once, and answers there when it has got it', manyAddresses, async (t) => {
-  withAddresses(t, '127.0.0.2')
-  const [other, { ask }] = [await echo(t, '0.0.0.0'), await client(t)]
-  const { port } = other.local
-  const causes: unknown[] = []
-  const ports = new UdpPorts({
-    answer: (packet) => packet,
-    onTaken: (...told) => causes.push(told),
-    onFault: assert.ifError
-  })
-  t.after(() => ports.close())
-  const retries = t.mock.method(globalThis, 'setTimeout').mock
-  const retry = async (): Promise<void> => {
-    const {
-      arguments: [run],
-      result
-    } = await until(() => retries.calls.find(({ arguments: [, ms] }) => ms === 15_000))
-    retries.resetCalls()
-    clearTimeout(result)
-    run()
-    await setImmediate()
+test(
+  'a node reports a taken port once, and answers there when it has got it',
+  manyAddresses,
+  async (t) => {
+    withAddresses(t, '127.0.0.2')
+    const [other, { ask }] = [await echo(t, '0.0.0.0'), await client(t)]
+    const { port } = other.local
+    const causes: unknown[] = []
+    const ports = new UdpPorts({
+      answer: (packet) => packet,
+      onTaken: (...told) => causes.push(told),
+      onFault: assert.ifError
+    })
+    t.after(() => ports.close())
+    const retries = t.mock.method(globalThis, 'setTimeout').mock
+    const retry = async (): Promise<void> => {
+      const {
+        arguments: [run],
+        result
+      } = await until(() => retries.calls.find(({ arguments: [, ms] }) => ms === 15_000))
+      retries.resetCalls()
+      clearTimeout(result)
+      run()
+      await setImmediate()
+    }
+    await ports.add({ host: '0.0.0.0', port })
+    await retry()
+    assert.deepEqual([ports.taken, causes], [[port], [[port, `bind EADDRINUSE 0.0.0.0:${port}`]]])
+    await other.close()
+    await retry()
+    await until(() => causes.length === 2)
+    assert.deepEqual([ports.taken, causes[1]], [[], [port, undefined]])
+    assert.equal(await ask('127.0.0.2', port), '127.0.0.2')
+    await ports.close()
+    await ports.add({ host: '0.0.0.0', port })
+    await (await take(other.local)).close()
   }
-  await ports.add({ host: '0.0.0.0', port })
-  await retry()
-  assert.deepEqual([ports.taken, causes], [[port], [[port, `bind EADDRINUSE 0.0.0.0:${port}`]]])
-  await other.close()
-  await retry()
-  await until(() => causes.length === 2)
-  assert.deepEqual([ports.taken, causes[1]], [[], [port, undefined]])
-  assert.equal(await ask('127.0.0.2', port), '127.0.0.2')
-  await ports.close()
-  await ports.add({ host: '0.0.0.0', port })
-  await (await take(other.local)).close()
-})
+)
 
 test('an error in onFault or onSent is printed', async (t) => {
   const printed = new Set<string>()

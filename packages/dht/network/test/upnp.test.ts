@@ -27,7 +27,9 @@ async function router(t: TestContext, refuse: Refuse, description = DESCRIPTION)
       NewExternalPort: port,
       NewProtocol: protocol,
       NewInternalClient: client
-    } = Object.fromEntries([...text.matchAll(/<(New\w+)>([^<]*)</g)].map(([, name, value]) => [name, value]))
+    } = Object.fromEntries(
+      [...text.matchAll(/<(New\w+)>([^<]*)</g)].map(([, name, value]) => [name, value])
+    )
     const action = String(request.headers.soapaction).replace(`"${SERVICE}#`, '').replace('"', '')
     const entry = `${protocol} ${port}`
     if (action === 'GetSpecificPortMappingEntry')
@@ -103,7 +105,9 @@ describe('no port stays open', () => {
     ['an answer is lost', 'lost', []]
   ] as const)
     it(`if ${when}`, async (t) => {
-      const { table, search } = await router(t, (request) => (isUdp4001(request) ? code : undefined))
+      const { table, search } = await router(t, (request) =>
+        isUdp4001(request) ? code : undefined
+      )
       const upnp = new Upnp(4001, () => {}, search)
       await upnp.open()
       assert.deepEqual([...table.keys()].sort(), open)

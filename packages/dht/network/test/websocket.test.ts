@@ -25,7 +25,11 @@ const portOf = (node: Network): number => webSocketOf(node.addresses()[0]!)!.por
 
 /** Starts a node that joins the other, and waits for a frame of it there. */
 async function greet(other: Network, at: Recorder, options: Tuning = {}): Promise<void> {
-  const node = await startNode(new Recorder(), { ...PATIENT, bootstrap: other.addresses(), ...options })
+  const node = await startNode(new Recorder(), {
+    ...PATIENT,
+    bootstrap: other.addresses(),
+    ...options
+  })
   await at.until('the node', () => at.connected.has(node.self))
   node.send(other.self, bytes('hello'))
   await at.until('its frame', () => at.frames.some(({ from }) => from === node.self))
@@ -78,7 +82,10 @@ it('a node gets the ports of its last run again, whatever the order of its trans
   const first = await startNode(events, { listen })
   const hosts = (node: Network) => node.addresses().map((address) => address.split('/p2p/')[0])
   const before = hosts(first)
-  assert.deepEqual(before.toSorted(), listen.map((one, at) => one.replace('/0', `/${lastPorts[at]}`)).sort())
+  assert.deepEqual(
+    before.toSorted(),
+    listen.map((one, at) => one.replace('/0', `/${lastPorts[at]}`)).sort()
+  )
   await first.stop()
   assert.deepEqual(hosts(await startNode(new Recorder(), { listen, lastPorts })), before)
 })
@@ -129,7 +136,9 @@ describe('a peer that misbehaves', () => {
   })
 
   it('is told if it asks for a page, as through a proxy that drops "Upgrade"', async () => {
-    const response = await fetch(`http://127.0.0.1:${portOf(await startNode(new Recorder(), PATIENT))}`)
+    const response = await fetch(
+      `http://127.0.0.1:${portOf(await startNode(new Recorder(), PATIENT))}`
+    )
     assert.equal(response.status, 426)
     assert.match(await response.text(), /forward "Upgrade"/)
   })
@@ -137,7 +146,10 @@ describe('a peer that misbehaves', () => {
 
 describe('a bootstrap address at which no node answers', () => {
   /** Resolves to what a node reports about a web server, once it has left no socket open there. */
-  async function reasonFor(t: TestContext, server: ReturnType<typeof createServer>): Promise<string> {
+  async function reasonFor(
+    t: TestContext,
+    server: ReturnType<typeof createServer>
+  ): Promise<string> {
     await once(server.listen(0, '127.0.0.1'), 'listening')
     t.after(() => server.close())
     const address = `/ip4/127.0.0.1/tcp/${(server.address() as AddressInfo).port}/ws`
@@ -145,7 +157,11 @@ describe('a bootstrap address at which no node answers', () => {
     const events = Object.assign(new Recorder(), {
       onBootstrapFailed: (...said: string[]) => report.resolve(said)
     })
-    const node = await startNode(events, { bootstrap: [address], joinTimeoutMs: 0, dialTimeoutMs: 1_000 })
+    const node = await startNode(events, {
+      bootstrap: [address],
+      joinTimeoutMs: 0,
+      dialTimeoutMs: 1_000
+    })
     const [named, reason = ''] = await report.promise
     assert.equal(named, address)
     await node.stop()

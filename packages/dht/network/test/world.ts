@@ -54,7 +54,10 @@ export async function plainHost(settings: Partial<HostSettings> = {}): Promise<H
 }
 
 /** A plain host that runs until the end of the test. */
-export async function startHost(t: TestContext, settings: Partial<HostSettings> = {}): Promise<Host> {
+export async function startHost(
+  t: TestContext,
+  settings: Partial<HostSettings> = {}
+): Promise<Host> {
   const host = await plainHost(settings)
   t.after(() => host.stop())
   await host.start()

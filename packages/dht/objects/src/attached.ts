@@ -1,7 +1,12 @@
 // Decides which changes to an ordered object's attachments an event commits, and which broadcasts it sends. Attachments are the records beside the state,
 // such as rows (model/src/attachments.ts). A handler's changes to them are kept or dropped together with its changes to `this`. Each handler of an event sees
 // the changes of the earlier handlers.
-import { type AttachmentChange, type Attachments, type Broadcast, ChangedAttachments } from '@halley/model'
+import {
+  type AttachmentChange,
+  type Attachments,
+  type Broadcast,
+  ChangedAttachments
+} from '@halley/model'
 import { allOf, type Outcome } from './invocation.ts'
 import type { CommitStep, EventFacts } from './step.ts'
 import { isDryRun, isForWatcher } from './turn-request.ts'
@@ -33,6 +38,7 @@ export function broadcastsBy(
 ): readonly Broadcast[] | undefined {
   let all: readonly Broadcast[] | undefined
   for (const outcome of outcomes)
-    if (outcome.ok && outcome.broadcasts !== undefined) all = [...(all ?? []), ...outcome.broadcasts]
+    if (outcome.ok && outcome.broadcasts !== undefined)
+      all = [...(all ?? []), ...outcome.broadcasts]
   return violation !== undefined || isForWatcher(request) || isDryRun(request) ? undefined : all
 }

@@ -11,7 +11,14 @@
 // change of the batch was written, and nothing else was. If a write is refused, or the object has expired or was changed elsewhere, the
 // remaining outcomes are discarded, and their turns run again.
 
-import { type Dot, type GetOrCall, isGetOrCall, type Millis, type Sibling, sameDot } from '@halley/model'
+import {
+  type Dot,
+  type GetOrCall,
+  isGetOrCall,
+  type Millis,
+  type Sibling,
+  sameDot
+} from '@halley/model'
 import type { ObjectsCounts } from './counts.ts'
 import { isBehind } from './events/instance.ts'
 import type { Invocation, LaterInvocation, LaterOutcome } from './invocation.ts'
@@ -44,10 +51,17 @@ export class Batch implements TurnBatch {
   readonly #time: Millis
 
   /** The batch of a turn that is about to run its handler. Undefined if no other turn can join it. @param queue the turns behind it */
-  static of(first: Turn, queue: Iterable<Turn>, seeds: Seeds, counts: ObjectsCounts): Batch | undefined {
+  static of(
+    first: Turn,
+    queue: Iterable<Turn>,
+    seeds: Seeds,
+    counts: ObjectsCounts
+  ): Batch | undefined {
     const { facts, invocation, outcomes } = first
-    const version = facts?.live.length === 1 && facts.rivalry === undefined ? facts.live[0] : undefined
-    if (facts === undefined || version === undefined || invocation?.event !== 'get') return undefined
+    const version =
+      facts?.live.length === 1 && facts.rivalry === undefined ? facts.live[0] : undefined
+    if (facts === undefined || version === undefined || invocation?.event !== 'get')
+      return undefined
     if (outcomes.length > 0 || !mayJoin(first, first)) return undefined
     const later: Turn[] = []
     for (const turn of queue) {
@@ -57,11 +71,23 @@ export class Batch implements TurnBatch {
     return later.length === 0 ? undefined : new Batch(first, later, version.dot, seeds, counts)
   }
 
-  private constructor(first: Turn, later: readonly Turn[], dot: Dot, seeds: Seeds, counts: ObjectsCounts) {
+  private constructor(
+    first: Turn,
+    later: readonly Turn[],
+    dot: Dot,
+    seeds: Seeds,
+    counts: ObjectsCounts
+  ) {
     this.#counts = counts
     this.#dot = dot
-    this.#time = Math.max(...[first, ...later].map(({ facts }) => facts?.now ?? Number.NEGATIVE_INFINITY))
-    this.#members = [first, ...later].map((turn) => ({ turn, outcome: undefined, hasWritten: false }))
+    this.#time = Math.max(
+      ...[first, ...later].map(({ facts }) => facts?.now ?? Number.NEGATIVE_INFINITY)
+    )
+    this.#members = [first, ...later].map((turn) => ({
+      turn,
+      outcome: undefined,
+      hasWritten: false
+    }))
     for (const { turn } of this.#members) turn.batch = this
     this.behind = later.map((turn) => ({
       caller: turn.caller,
@@ -124,7 +150,10 @@ export class Batch implements TurnBatch {
 }
 
 /** Whether the turn is going to run nothing but onGet, or a method, on the version that the first turn has read. */
-function mayJoin({ request, target, discards, isAlone, facts, startedAt }: Turn, first: Turn): boolean {
+function mayJoin(
+  { request, target, discards, isAlone, facts, startedAt }: Turn,
+  first: Turn
+): boolean {
   if (!isGetOrCall(request) || discards >= DISCARDS || isAlone || request.op !== first.request.op)
     return false
   // The turn's handler must not see a time from before its arrival.
@@ -141,5 +170,7 @@ function mayJoin({ request, target, discards, isAlone, facts, startedAt }: Turn,
 /** Whether the object is as the sandbox assumed for later members: this member's changes were written, or it has made none. */
 function isAsAssumed({ outcome, hasWritten }: Member): boolean {
   if (outcome?.ok !== true) return true
-  return hasWritten || !(outcome.stateChanged || outcome.localChanged || outcome.attached !== undefined)
+  return (
+    hasWritten || !(outcome.stateChanged || outcome.localChanged || outcome.attached !== undefined)
+  )
 }

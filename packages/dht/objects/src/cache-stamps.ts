@@ -45,7 +45,11 @@ export class CacheStamps {
     const last = outcomes.at(-1)
     if (last === undefined || dot === undefined || afterwards?.violation !== undefined) return
     // A timer or a message that has failed is recorded in the log, but has changed neither state nor rows.
-    const stamp = last.ok ? last.cacheStamp : outcomes.length === 1 ? this.#stampOf(turn) : undefined
+    const stamp = last.ok
+      ? last.cacheStamp
+      : outcomes.length === 1
+        ? this.#stampOf(turn)
+        : undefined
     if (stamp !== undefined) this.#record(turn, dot, stamp)
   }
 
@@ -58,7 +62,12 @@ export class CacheStamps {
   /** The stamp for the method that runs after the constructor. */
   #stampOfNew(turn: Turn): number | undefined {
     const [found, initial] = [this.#stamped.get(turn.request.key), initialStateOf(turn)]
-    if (found === undefined || !('initial' in found) || initial === undefined || turn.outcomes.length > 1)
+    if (
+      found === undefined ||
+      !('initial' in found) ||
+      initial === undefined ||
+      turn.outcomes.length > 1
+    )
       return undefined
     return Buffer.compare(found.initial, initial) === 0 ? found.stamp : undefined
   }

@@ -108,9 +108,15 @@ export interface CallingHandler {
 export function callRefusal(call: Call, handler: CallingHandler): Failure | undefined {
   const { key, alone, watching, privileged } = handler
   if (alone)
-    return failure('CALLS_NESTED', 'an object that another replica asks answers for itself, and calls nobody')
+    return failure(
+      'CALLS_NESTED',
+      'an object that another replica asks answers for itself, and calls nobody'
+    )
   if (handler.isOutranked)
-    return failure('FOREIGN_KEY', 'the key belongs to an earlier object, and its rival may call nobody')
+    return failure(
+      'FOREIGN_KEY',
+      'the key belongs to an earlier object, and its rival may call nobody'
+    )
   if (watching && (call.type === 'put' || call.type === 'delete'))
     return failure(
       'WATCHING',
@@ -128,7 +134,10 @@ export function callRefusal(call: Call, handler: CallingHandler): Failure | unde
     )
   const depth = (handler.caller.depth ?? 0) + 1
   if (depth <= CALL_DEPTH) return undefined
-  return failure('CALLS_NESTED', `${depth} handlers would wait for each other; at most ${CALL_DEPTH} may`)
+  return failure(
+    'CALLS_NESTED',
+    `${depth} handlers would wait for each other; at most ${CALL_DEPTH} may`
+  )
 }
 
 /**
@@ -146,11 +155,15 @@ function ownKeyRefusal({ type, nodes, value }: Call): Failure | undefined {
   if (nodes === undefined) return failure('OWN_KEY', type === 'put' ? PUT_WHERE : GET_WHERE)
   if (type === 'put' && value !== undefined) return failure('OWN_KEY', PUT_WHAT)
   if (nodes.length <= REPLICAS) return undefined
-  return failure('NODES_INVALID', `${nodes.length} nodes; at most ${REPLICAS} may be asked at a time`)
+  return failure(
+    'NODES_INVALID',
+    `${nodes.length} nodes; at most ${REPLICAS} may be asked at a time`
+  )
 }
 
 const DELETE = 'an object deletes itself with comet.deleteSelf(), when its event is released'
-const GET_WHERE = 'the object itself is `this`; name nodes to ask their copies: comet.get(key, nodes)'
+const GET_WHERE =
+  'the object itself is `this`; name nodes to ask their copies: comet.get(key, nodes)'
 const PUT_WHERE =
   'an object is put by changing `this`; name nodes to give them copies: comet.put(key, this, nodes)'
 const PUT_WHAT =

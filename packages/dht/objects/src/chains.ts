@@ -87,7 +87,12 @@ export class Chains {
     const existing = this.#chains.get(turn.id)
     const failure = whyCallsAreForbidden(turn) ?? this.#refusal(existing)
     if (failure !== undefined) {
-      this.#init.emit({ type: 'sandbox.drop', turn: turn.id, key: turn.request.key, chain: waiting.chain })
+      this.#init.emit({
+        type: 'sandbox.drop',
+        turn: turn.id,
+        key: turn.request.key,
+        chain: waiting.chain
+      })
       return { ok: false, failure, usage: waiting.usage }
     }
     const chain = existing ?? this.#begin(turn, now)
@@ -111,7 +116,12 @@ export class Chains {
     if (resumes) this.#call(chain, pending, now)
     else {
       this.ended(turn.id)
-      this.#init.emit({ type: 'sandbox.drop', turn: turn.id, key: turn.request.key, chain: chain.name })
+      this.#init.emit({
+        type: 'sandbox.drop',
+        turn: turn.id,
+        key: turn.request.key,
+        chain: chain.name
+      })
     }
     return resumes
   }
@@ -139,12 +149,18 @@ export class Chains {
   }
 
   /** What is left of the operations of an object and its owning node. */
-  operationsOf({ key, owner }: Spender, now: Millis): Pick<BudgetUsage, 'operations' | 'ownerOperations'> {
+  operationsOf(
+    { key, owner }: Spender,
+    now: Millis
+  ): Pick<BudgetUsage, 'operations' | 'ownerOperations'> {
     const left = (budget: OperationBudget, name: string) => ({
       left: Math.floor(budget.left(name, now)),
       allowed: budget.max
     })
-    return { operations: left(this.#objectBudgets, key), ownerOperations: left(this.#ownerBudgets, owner) }
+    return {
+      operations: left(this.#objectBudgets, key),
+      ownerOperations: left(this.#ownerBudgets, owner)
+    }
   }
 
   /** Handlers that are suspended, or have resumed and are still running. */
@@ -179,7 +195,11 @@ export class Chains {
   }
 
   #begin(turn: Turn, now: Millis): Chain {
-    const cancel = this.#deadlines.set(now + this.#init.options.chainMs, 'a handler waits too long', turn.id)
+    const cancel = this.#deadlines.set(
+      now + this.#init.options.chainMs,
+      'a handler waits too long',
+      turn.id
+    )
     const chain: Chain = { turn, cancel, name: '', isLate: false, open: new Set(), results: [] }
     this.#chains.set(turn.id, chain)
     return chain
@@ -192,7 +212,9 @@ export class Chains {
     const { key } = request
     const handler = callingHandlerOf(chain.turn, privileged)
     chain.turn.phase = 'calling'
-    const refusals = calls.map((call) => callRefusal(call, handler) ?? this.#charge(chain.turn, call, now))
+    const refusals = calls.map(
+      (call) => callRefusal(call, handler) ?? this.#charge(chain.turn, call, now)
+    )
     for (const { id } of calls) chain.open.add(id)
     for (const [at, call] of calls.entries()) {
       const failure = refusals[at]
@@ -252,10 +274,20 @@ function whyCallsAreForbidden({ request, invocation }: Turn): Failure | undefine
   return isDryRun(request) || invocation?.isTrial ? { code: 'REFUSED', message } : undefined
 }
 
-function callingHandlerOf({ request, caller, facts, invocation }: Turn, privileged: boolean): CallingHandler {
+function callingHandlerOf(
+  { request, caller, facts, invocation }: Turn,
+  privileged: boolean
+): CallingHandler {
   const alone = isGetOrCall(request) && request.alone === true
   const isOutranked = facts !== undefined && outrankedIn(facts.record).has(invocation?.rival ?? '')
-  return { key: request.key, caller, alone, watching: isForWatcher(request), isOutranked, privileged }
+  return {
+    key: request.key,
+    caller,
+    alone,
+    watching: isForWatcher(request),
+    isOutranked,
+    privileged
+  }
 }
 
 // Calls need the origin's permission, because two coordinators of the same request must not both make them; they would also deadlock on

@@ -21,7 +21,9 @@ export function clockFailure(
 /** Whether the event depends on the time, or may run a handler, which can set a timer or a lifetime. */
 export function mayUseClock(request: TurnRequest, { siblings }: ObjectRecord): boolean {
   const bringsCode = request.op === 'put' && request.code !== undefined
-  return isTimedEvent(request, siblings) || bringsCode || siblings.some(({ code }) => code !== undefined)
+  return (
+    isTimedEvent(request, siblings) || bringsCode || siblings.some(({ code }) => code !== undefined)
+  )
 }
 
 function isTimedEvent(request: TurnRequest, siblings: ObjectRecord['siblings']): boolean {
@@ -47,7 +49,10 @@ function dependsOnTime({ kind, expiresAt, timers }: Content): boolean {
 }
 
 export function clockOff(aheadMs: Millis): Failure {
-  const [seconds, side] = [Math.round(Math.abs(aheadMs) / 1_000), aheadMs > 0 ? 'behind' : 'ahead of']
+  const [seconds, side] = [
+    Math.round(Math.abs(aheadMs) / 1_000),
+    aheadMs > 0 ? 'behind' : 'ahead of'
+  ]
   const message = `the clock of this node is ${seconds} s ${side} those of most other nodes, so it leaves handlers, lifetimes and timers to them; set its clock`
   return { code: 'CLOCK_OFF', message, details: { aheadMs: -aheadMs } }
 }

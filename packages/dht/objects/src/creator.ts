@@ -45,7 +45,9 @@ export function isCreator(asking: Asking, version: Sibling, all: readonly Siblin
 
 function isCreatorOfClass({ request, caller, options, target = {} }: Asking): boolean {
   if (target.owner !== undefined) return target.owner === claimOf(request)?.key
-  return caller.object === undefined && (options.isOpenNetwork !== true || caller.id === target.creator)
+  return (
+    caller.object === undefined && (options.isOpenNetwork !== true || caller.id === target.creator)
+  )
 }
 
 /** The failure for a request that only the version's creator may make. */
@@ -70,12 +72,14 @@ export function notCreator(
   if (ownership !== undefined) {
     const key = claimOf(request)?.key
     if (key === holderOf(ownership)) return OUTDATED
-    const why = key === undefined ? 'no key was given (ownerKey, --owned)' : `the given key is ${key}`
+    const why =
+      key === undefined ? 'no key was given (ownerKey, --owned)' : `the given key is ${key}`
     const failure = notOwner(ownership, `${action} the object, and ${why}`)
     return { ...failure, message: failure.message + remedy }
   }
   const { owner } = version
-  const who = owner === undefined ? 'its creator is unknown' : `that is the node ${owner}, which put it`
+  const who =
+    owner === undefined ? 'its creator is unknown' : `that is the node ${owner}, which put it`
   const message = `only its creator may ${action} this object, and ${who}. In a cluster with a secret, any node will do${remedy}`
   return { code: 'REFUSED', message, ...(owner !== undefined && { details: { owner } }) }
 }

@@ -37,7 +37,8 @@ export function selectCurrent(
   // A request must not select a version that cannot run, or it would find the key free although another object has it.
   const selected = select(event, record, byCode.current)
   const live = namedBy(request, selected.live)
-  if (byCode.current.length === alive.length && live.length === selected.live.length) return selected
+  if (byCode.current.length === alive.length && live.length === selected.live.length)
+    return selected
 
   const losers = event.options.isOpenNetwork ? outrankedIn(record) : new Set<string>()
   const outranked = selected.rivalry?.outranked ?? losers

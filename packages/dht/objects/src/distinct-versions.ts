@@ -9,7 +9,10 @@ export function withDistinctVersions<Facts extends EventFacts>(facts: Facts): Fa
   const made = new Map<Sibling, readonly Dot[]>()
   const standsFor = new Map<Dot, readonly Dot[]>()
   const live = groupByState(facts.live).map(({ host, members }) => {
-    const combined = combine({ host, members: members.filter((one) => one === host || hasSay(facts, one)) })
+    const combined = combine({
+      host,
+      members: members.filter((one) => one === host || hasSay(facts, one))
+    })
     const version = host.code === undefined ? host : withInheritedIdentity(combined, members, facts)
     const dots = [...new Set(members.flatMap((member) => dotsOf(facts, member)))]
     standsFor.set(version.dot, dots)

@@ -42,7 +42,11 @@ import type { EventFacts } from './step.ts'
 
 /** The dots that an edit of a live version supersedes: those of the versions that it stands for, or that it was made from. */
 export function dotsOf({ record, made, standsFor }: EventFacts, sibling: Sibling): readonly Dot[] {
-  return made.get(sibling) ?? standsFor?.get(sibling.dot) ?? dotsOfEquals(reconciledSiblings(record), sibling)
+  return (
+    made.get(sibling) ??
+    standsFor?.get(sibling.dot) ??
+    dotsOfEquals(reconciledSiblings(record), sibling)
+  )
 }
 
 /** The basis of an edit that continues a live version. */
@@ -52,7 +56,11 @@ export function basisOf({ record }: EventFacts, version: Sibling): Basis | undef
 
 /** The edit that stores a handler's changes to its version. Without changes: the version itself if onMerge has just made it, or else undefined. */
 export function ownEdit(facts: EventFacts, sibling: Sibling, outcome: Succeeded): Edit | undefined {
-  if (!outcome.deleteSelf && !outcome.stateChanged && (outcome.timers ?? outcome.attached) === undefined)
+  if (
+    !outcome.deleteSelf &&
+    !outcome.stateChanged &&
+    (outcome.timers ?? outcome.attached) === undefined
+  )
     return mergeEdit(facts, sibling)
   const supersedes = dotsOf(facts, sibling)
   if (outcome.deleteSelf) return deletion(facts, sibling, supersedes)
@@ -64,7 +72,9 @@ export function ownEdit(facts: EventFacts, sibling: Sibling, outcome: Succeeded)
     Object.assign(content, applyTimerActions(timers, outcome.timers, facts))
   const basis = basisOf(facts, sibling)
   // A changed state may stay a sibling, which must not get a timer that it has cleared from the other side.
-  const clears = outcome.stateChanged ? outcome.timers?.filter(({ type }) => type === 'clear') : undefined
+  const clears = outcome.stateChanged
+    ? outcome.timers?.filter(({ type }) => type === 'clear')
+    : undefined
   return { supersedes, content, basis: basis && clears ? { ...basis, clears } : basis }
 }
 
@@ -88,7 +98,8 @@ export function storingEdit(facts: EventFacts, sibling: Sibling): Edit {
 /** Whether the record lacks something of a live version: it was made in this event, or has parts of its siblings. */
 export function isUnstored(facts: EventFacts, sibling: Sibling): boolean {
   return (
-    facts.made.has(sibling) || dotsOf(facts, sibling).some((dot) => !isStoredAs(facts.record, dot, sibling))
+    facts.made.has(sibling) ||
+    dotsOf(facts, sibling).some((dot) => !isStoredAs(facts.record, dot, sibling))
   )
 }
 
@@ -156,7 +167,8 @@ export function packedLocal(
   const seniors = hasRivals(facts) ? present(facts).filter(({ born }) => !outranked.has(born)) : []
   const live = seniors.length > 0 ? seniors : facts.live
   const born =
-    (live.findLast(({ code }) => code !== undefined) ?? live.at(-1))?.born ?? edits.at(-1)?.content?.born
+    (live.findLast(({ code }) => code !== undefined) ?? live.at(-1))?.born ??
+    edits.at(-1)?.content?.born
   return born === undefined ? {} : { local: packLocal(born, local, ticks) }
 }
 

@@ -28,7 +28,11 @@ type EffectContent =
       readonly behind?: readonly LaterInvocation[]
     }
   /** The turn has taken the outcome that a batch had ready for it. Only now does that run count, and appear in the object's log. */
-  | { readonly type: 'sandbox.taken'; readonly invocation: Invocation; readonly outcome: LaterOutcome }
+  | {
+      readonly type: 'sandbox.taken'
+      readonly invocation: Invocation
+      readonly outcome: LaterOutcome
+    }
   /** Resumes a suspended handler with the results of its calls. Answered by `finished`. */
   | { readonly type: 'sandbox.resume'; readonly resumption: Resumption }
   /** Discards a suspended handler. */

@@ -10,13 +10,15 @@ export const CALL_ERRORS = {
       'Have an operator sign the code (`halley sign`), and start the nodes with `--operator-key`. Or let the client ask both objects.'
   },
   FOREIGN_NODES: {
-    means: 'the call names nodes for another key; only copies of the calling object can be asked by node',
+    means:
+      'the call names nodes for another key; only copies of the calling object can be asked by node',
     advice: 'Leave the nodes out.'
   },
   OWN_KEY: {
     means:
       'a get or a put of the object’s own key without nodes, a put of something other than `this`, or a delete of its own key',
-    advice: 'The object itself is `this`: read it, change it, and delete it with `comet.deleteSelf()`.'
+    advice:
+      'The object itself is `this`: read it, change it, and delete it with `comet.deleteSelf()`.'
   },
   OWN_NODE: {
     means: 'the call names the node that runs the handler; the other nodes still answer',
@@ -40,8 +42,10 @@ export const CALL_ERRORS = {
     advice: 'Leave it out if `caller.watching` is true.'
   },
   OPERATIONS_EXCEEDED: {
-    means: 'the object, or all objects of its owner, have used up their calls; details: used, allowed',
-    advice: 'Call less often: the budget fills again within ten minutes. An operator can raise `operations`.',
+    means:
+      'the object, or all objects of its owner, have used up their calls; details: used, allowed',
+    advice:
+      'Call less often: the budget fills again within ten minutes. An operator can raise `operations`.',
     retry: true
   },
   ACTIONS_EXCEEDED: {
@@ -50,7 +54,8 @@ export const CALL_ERRORS = {
   },
   ARGUMENT_INVALID: {
     means: 'an argument of a call has the wrong type',
-    advice: 'The message names the argument. An object may have only the properties of its declared type.'
+    advice:
+      'The message names the argument. An object may have only the properties of its declared type.'
   },
   IMPURE: {
     means:
@@ -65,7 +70,8 @@ export const CALL_ERRORS = {
   },
   SENDER_REFUSED: {
     means: 'for `onAnswer`: the receiver takes no messages, or not this one from this sender',
-    advice: 'Name the method and the sender’s class in `static senders`, or give the object an `onMessage`.'
+    advice:
+      'Name the method and the sender’s class in `static senders`, or give the object an `onMessage`.'
   },
   SEND_CANCELLED: {
     means: 'for `onAnswer`: an operator has cancelled the message or webhook',
@@ -78,7 +84,8 @@ export const CALL_ERRORS = {
       'The destination may still have acted. If you repeat the request, give both the same `Idempotency-Key`. `halley logs WORKFLOW/ID --ordered` shows the failed requests. If an SDK keeps this error as its `cause`, a failed run names both.'
   },
   WEBHOOK_FAILED: {
-    means: 'for `onAnswer`: the last attempt at a webhook got no response, or one whose status is not 2xx',
+    means:
+      'for `onAnswer`: the last attempt at a webhook got no response, or one whose status is not 2xx',
     advice: 'Look at `status` and `body`. Without a status, the destination may still have acted.'
   }
 } as const

@@ -10,7 +10,13 @@ export { nextUpgradeRun } from './events/class-upgrade.ts'
 export { withRecordedChanges } from './events/crdt.ts'
 export { NOT_UPGRADED } from './events/instance.ts'
 export * from './events/migration-progress.ts'
-export { NO_CALLS, NO_LOCAL, OWN_QUORUM, replicaRefusal, SEVERAL_VERSIONS } from './events/ordered.ts'
+export {
+  NO_CALLS,
+  NO_LOCAL,
+  OWN_QUORUM,
+  replicaRefusal,
+  SEVERAL_VERSIONS
+} from './events/ordered.ts'
 export { checkSends, ONLY_ORDERED } from './events/outbox.ts'
 export { withNewNames } from './events/renames.ts'
 export { checkTimers, firstTimers, timersFull } from './events/timers.ts'
@@ -18,7 +24,14 @@ export * from './events/upgrade-plan.ts'
 export * from './invocation.ts'
 export { Objects } from './objects.ts'
 export { OBJECTS_DEFAULTS, type ObjectsOptions } from './options.ts'
-export { EARLY_READ, nestedRead, OPEN_NETWORK, READ_STEPS, resultOfRead, usageOfRead } from './reads.ts'
+export {
+  EARLY_READ,
+  nestedRead,
+  OPEN_NETWORK,
+  READ_STEPS,
+  resultOfRead,
+  usageOfRead
+} from './reads.ts'
 export { sendsOf } from './sends.ts'
 export { tooLargeForHandlers } from './size-limits.ts'
 export type { ClassCreator, ClassGuard, ClassTarget } from './step.ts'

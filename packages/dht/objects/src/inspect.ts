@@ -81,11 +81,16 @@ export function summaries(turn: Asking, versions: readonly Sibling[]): VersionSu
   return ordered.map((version) => {
     const successor = successors.get(version)
     const upgradeFailure = successor && failedUpgradeOf(version)
-    const all = { ...summary(version), ...defined({ timerFailures: version.timerFailures, upgradeFailure }) }
+    const all = {
+      ...summary(version),
+      ...defined({ timerFailures: version.timerFailures, upgradeFailure })
+    }
     // The new code decides what a get shows of a version that it will upgrade.
     const deciding = successor ?? version
     if (maySeeState(turn, deciding, versions)) return all
-    return withoutFailureMessages(maySeeNames(turn, deciding, versions) ? all : withoutTimerNames(all))
+    return withoutFailureMessages(
+      maySeeNames(turn, deciding, versions) ? all : withoutTimerNames(all)
+    )
   })
 }
 
@@ -104,10 +109,15 @@ function maySeeState(turn: Asking, version: Sibling, all: readonly Sibling[]): b
 }
 
 /** Whether the caller may see the names of timers and the receivers of sends: as the creator, or as an operator who may export the object anyway. */
-export function maySeeNames(turn: Asking, version: Sibling | undefined, all: readonly Sibling[]): boolean {
+export function maySeeNames(
+  turn: Asking,
+  version: Sibling | undefined,
+  all: readonly Sibling[]
+): boolean {
   const asking = asSigner(turn)
   return (
-    mayExport(asking.options, asking.caller.id) || (version !== undefined && isCreator(asking, version, all))
+    mayExport(asking.options, asking.caller.id) ||
+    (version !== undefined && isCreator(asking, version, all))
   )
 }
 
@@ -119,12 +129,18 @@ function asSigner(turn: Asking): Asking {
 
 function summary(version: Sibling): VersionSummary {
   const { dot, kind, code, owner, ownership, state, timers, writtenAt, expiresAt } = version
-  if (isDeletion(version)) return { dot, kind, ...defined({ owner }), handlers: [], stateBytes: 0, writtenAt }
+  if (isDeletion(version))
+    return { dot, kind, ...defined({ owner }), handlers: [], stateBytes: 0, writtenAt }
   return {
     dot,
     // An expired version may have shrunk to a tombstone, but nobody has deleted it.
     kind: 'value',
-    ...defined({ codeHash: code?.hash, owner, ownedBy: ownership?.key, handedTo: ownership?.handTo }),
+    ...defined({
+      codeHash: code?.hash,
+      owner,
+      ownedBy: ownership?.key,
+      handedTo: ownership?.handTo
+    }),
     handlers: code?.handlers.filter((name) => name !== OWNED_MARK && name !== CRDT_MARK) ?? [],
     stateBytes: state.length,
     ...defined({ timers }),

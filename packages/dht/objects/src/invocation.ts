@@ -223,7 +223,12 @@ export const LOCAL_WITHHELD = 'LOCAL_WITHHELD'
 /** Whether the handler has side effects besides its reply. */
 export function hasSideEffects(outcome: Succeeded): boolean {
   const { stateChanged, localChanged, deleteSelf, timers, replies, attached, sends } = outcome
-  return stateChanged || localChanged || deleteSelf || (timers ?? replies ?? attached ?? sends) !== undefined
+  return (
+    stateChanged ||
+    localChanged ||
+    deleteSelf ||
+    (timers ?? replies ?? attached ?? sends) !== undefined
+  )
 }
 
 /**
@@ -244,7 +249,10 @@ export function willBeRerun(
 type Parts = { readonly [Name in 'replies' | 'attached' | 'sends']: NonNullable<Succeeded[Name]> }
 
 /** The replies to earlier callers, the changes of attachments, or the sends of all successful invocations. */
-export function allOf<Name extends keyof Parts>(outcomes: readonly Outcome[], name: Name): Parts[Name] {
+export function allOf<Name extends keyof Parts>(
+  outcomes: readonly Outcome[],
+  name: Name
+): Parts[Name] {
   let all: readonly unknown[] = []
   for (const outcome of outcomes) {
     const parts = outcome.ok ? outcome[name] : undefined

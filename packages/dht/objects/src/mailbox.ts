@@ -139,13 +139,16 @@ export class Mailboxes {
   pass(key: Key, turn: number): number | undefined {
     const gate = this.#gates.get(key)
     if (gate?.inside !== turn) return undefined
-    const next = gate.aside === undefined ? gate.queue.shift() : this.#takePassing(gate.queue, gate.aside)
+    const next =
+      gate.aside === undefined ? gate.queue.shift() : this.#takePassing(gate.queue, gate.aside)
     gate.inside = next
     return next
   }
 
   #takePassing(queue: number[], aside: ReadonlySet<number>): number | undefined {
-    const index = queue.findIndex((turn, at) => aside.has(turn) || this.#mayOvertake(turn, at === 0, aside))
+    const index = queue.findIndex(
+      (turn, at) => aside.has(turn) || this.#mayOvertake(turn, at === 0, aside)
+    )
     return index < 0 ? undefined : queue.splice(index, 1)[0]
   }
 }

@@ -23,7 +23,12 @@ import {
 import { bucketPutStep } from './events/bucket.ts'
 import { refusedSetting } from './events/callers-settings.ts'
 import { withCatchUp } from './events/catch-up.ts'
-import { pinMismatch, preconditionFailure, topicTakeover, withImpliedContext } from './events/conditions.ts'
+import {
+  pinMismatch,
+  preconditionFailure,
+  topicTakeover,
+  withImpliedContext
+} from './events/conditions.ts'
 import { strandedWrite } from './events/conflict.ts'
 import { deleteStep } from './events/delete.ts'
 import { deployStep } from './events/deploy.ts'
@@ -64,11 +69,15 @@ export function isAhead(request: TurnRequest, record: ObjectRecord): boolean {
  * failed. A put without a context needs it even at a free key, because a second coordinator would replace whatever was written after the first.
  * Events without a client may be repeated, because their edits supersede exactly what they were made from. So may the entries of a topic.
  */
-export function needsPermission({ request, record, outcomes }: EventFacts, edits: readonly Edit[]): boolean {
+export function needsPermission(
+  { request, record, outcomes }: EventFacts,
+  edits: readonly Edit[]
+): boolean {
   if (isBackground(request)) return false
   if (isBucket(request.key) && conditionsOf(request) === undefined) return false
   const replaces = request.op === 'put' && replacesUnseen(request)
-  if (replaces || outcomes.length > 0 || conditionsOf(request) !== undefined) return edits.length > 0
+  if (replaces || outcomes.length > 0 || conditionsOf(request) !== undefined)
+    return edits.length > 0
   const context = ('context' in request ? request.context : undefined) ?? EMPTY_VECTOR
   const values = record.siblings.filter(({ kind }) => kind === 'value')
   const unseen = values.filter(({ dot }) => !covers(context, dot))
@@ -81,7 +90,9 @@ export function needsPermission({ request, record, outcomes }: EventFacts, edits
  */
 export function needsPermissionAnyway({ request, caller, live }: EventFacts): boolean {
   const isBlindDelete = request.op === 'delete' && request.context === undefined
-  return isBlindDelete && live.length === 0 && caller.attempt !== undefined && !isOrdered(request.key)
+  return (
+    isBlindDelete && live.length === 0 && caller.attempt !== undefined && !isOrdered(request.key)
+  )
 }
 
 /** The next step of an event at its object. */
@@ -122,7 +133,10 @@ function withReceipt(step: Step, { caller, record, now }: EventFacts): Step {
 function dryRunStep({ live }: EventFacts, { edits, quorum }: CommitStep): Step {
   const version = edits.at(-1)?.content ?? live.at(-1)
   const value = version && plainStateOf(version)
-  const answer: Answer = () => ({ context: EMPTY_VECTOR, ...(value === undefined ? {} : { value }) })
+  const answer: Answer = () => ({
+    context: EMPTY_VECTOR,
+    ...(value === undefined ? {} : { value })
+  })
   return { do: 'commit', edits: [], quorum, answer }
 }
 
@@ -145,7 +159,8 @@ function eventStep(facts: EventFacts): Step {
   const { request, record } = facts
   switch (request.op) {
     case 'put':
-      if (request.restored !== undefined) return restoreStep({ ...facts, request }, request.restored)
+      if (request.restored !== undefined)
+        return restoreStep({ ...facts, request }, request.restored)
       if (deploys(request)) return deployStep({ ...facts, request })
       return afterMerge(
         { ...facts, request: withImpliedContext(request, record) },
@@ -155,7 +170,8 @@ function eventStep(facts: EventFacts): Step {
     case 'call':
       return instanceStep(facts as EventFacts<CallRequest>, request.instance)
     case 'get':
-      if (request.instance !== undefined) return instanceStep({ ...facts, request }, request.instance)
+      if (request.instance !== undefined)
+        return instanceStep({ ...facts, request }, request.instance)
       if (request.source) return sourceStep({ ...facts, request })
       if (request.ownCopy) return ownCopyStep({ ...facts, request })
       if (request.alone) return getStep({ ...facts, request })

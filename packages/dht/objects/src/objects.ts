@@ -198,7 +198,8 @@ export class Objects {
     if (request.op === 'inspect') return this.#end(turn, this.#results.inspect(turn, object), false)
 
     const mayLackVersions =
-      isAhead(request, object.record) || (!turn.askedEveryone && namesUnknownVersions(request, object.record))
+      isAhead(request, object.record) ||
+      (!turn.askedEveryone && namesUnknownVersions(request, object.record))
     if (mayLackVersions && !isOrdered(request.key)) return this.#readMoreReplicas(turn)
     if (this.#shouldAwaitClock(turn, object.record)) return this.#readMoreReplicas(turn)
     const failure = this.#checkClock(turn, object.record)
@@ -233,7 +234,10 @@ export class Objects {
     if (request.op !== 'get' || isOrdered(request.key)) return undefined
     if (target !== undefined || stranger !== undefined || local !== null) return undefined
     const reply = plainReply(request, record)
-    return reply && responseOf(turn, { context: record.context, replies: [reply] }, record, this.#init.self)
+    return (
+      reply &&
+      responseOf(turn, { context: record.context, replies: [reply] }, record, this.#init.self)
+    )
   }
 
   // The client has seen versions that this quorum does not know. If the event continued, a put would make those versions concurrent, and
@@ -268,7 +272,11 @@ export class Objects {
   refreshed(id: number, copy: Omit<SeenObject, 'quorum'>, now: Millis): void {
     const turn = this.#turnOf(id)
     if (turn?.phase === 'reading' && isSingleReplica(turn.request))
-      return this.reconciled(id, { ...copy, quorum: SINGLE_REPLICA, list: [], answers: new Map() }, now)
+      return this.reconciled(
+        id,
+        { ...copy, quorum: SINGLE_REPLICA, list: [], answers: new Map() },
+        now
+      )
     if (turn?.phase !== 'refreshing' || turn.facts === undefined) return
     this.#now = now
     const { key } = turn.request
@@ -317,7 +325,8 @@ export class Objects {
     const { mailboxes, emit } = this.#parts
     const { key } = turn.request
     const isCurrent =
-      mailboxes.changes(key) === turn.seenChanges && this.#sharedCommits.gathering(key) === undefined
+      mailboxes.changes(key) === turn.seenChanges &&
+      this.#sharedCommits.gathering(key) === undefined
     // A member of a batch always reads again, so that its facts get the batch's time.
     if (isCurrent && turn.batch === undefined) return this.#advance(turn)
     turn.phase = 'refreshing'
@@ -365,7 +374,9 @@ export class Objects {
     const isFirstHandler = turn.outcomes.length === 0
     if (isFirstHandler) {
       const isClockWrong = !isOrdered(turn.request.key) && this.#init.isClockWrong?.()
-      const failure = isClockWrong ? clockOff(clockAhead(turn)) : accounting.checkBudgets(turn, invocation)
+      const failure = isClockWrong
+        ? clockOff(clockAhead(turn))
+        : accounting.checkBudgets(turn, invocation)
       if (failure !== undefined) return this.#fail(turn, failure)
     }
     this.#handlerRuns.invoke(turn, invocation)
@@ -381,7 +392,12 @@ export class Objects {
   }
 
   /** Answers `sandbox.invoke` and `sandbox.resume`. @param behind the outcomes of the later invocations that have run */
-  finished(id: number, result: Outcome | Waiting, now: Millis, behind: readonly LaterOutcome[] = []): void {
+  finished(
+    id: number,
+    result: Outcome | Waiting,
+    now: Millis,
+    behind: readonly LaterOutcome[] = []
+  ): void {
     const turn = this.#turnOf(id)
     if (turn?.phase !== 'deciding') return
     this.#now = now
@@ -492,7 +508,10 @@ export class Objects {
   // ── queries ──
 
   /** The copy with the changes that earlier turns have yet to write, which `refreshed` will show the turn too. */
-  withUnwritten(id: number, copy: Pick<ReadObject, 'record' | 'local'>): Pick<ReadObject, 'record'> {
+  withUnwritten(
+    id: number,
+    copy: Pick<ReadObject, 'record' | 'local'>
+  ): Pick<ReadObject, 'record'> {
     const turn = this.#turnOf(id)
     if (turn === undefined) return copy
     return this.#sharedCommits.gathering(turn.request.key)?.over(copy) ?? copy

@@ -1,5 +1,10 @@
 // The options of the objects core, and their defaults.
-import { type DestinationUsers, OBJECT_LIMITS, type ObjectLimits, TUNING_OPTIONS } from '@halley/model'
+import {
+  type DestinationUsers,
+  OBJECT_LIMITS,
+  type ObjectLimits,
+  TUNING_OPTIONS
+} from '@halley/model'
 
 export interface ObjectsOptions {
   /** The limit on one object's waiting and running events. Further ones fail with BUSY. */

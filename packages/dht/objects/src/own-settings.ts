@@ -6,7 +6,12 @@
 //
 // On an open network, a home also leaves events to the next if it allows handlers fewer or shorter calls than the default, or would give new code
 // another default interval.
-import { type Failure, HIGHEST_OBJECT_LIMITS, OBJECT_LIMITS, type ObjectLimits } from '@halley/model'
+import {
+  type Failure,
+  HIGHEST_OBJECT_LIMITS,
+  OBJECT_LIMITS,
+  type ObjectLimits
+} from '@halley/model'
 import type { Waiting } from './calls.ts'
 import { SELECT_HANDLER } from './events/timers.ts'
 import type { Invocation, Outcome, Succeeded } from './invocation.ts'
@@ -34,15 +39,19 @@ const OTHER_TUNING: Failure = {
 function restrictsCalls(own: ObjectsOptions): boolean {
   const usual = OBJECTS_DEFAULTS
   const isLower = (budget: 'operations' | 'ownerOperations'): boolean =>
-    own[budget] < usual[budget] || own[budget] / own.operationsMs < usual[budget] / usual.operationsMs
+    own[budget] < usual[budget] ||
+    own[budget] / own.operationsMs < usual[budget] / usual.operationsMs
   return own.chainMs < usual.chainMs || isLower('operations') || isLower('ownerOperations')
 }
 
 /** Whether new code would get a default timer with an unusual interval. */
 function changesIntervals({ handlers, timers }: Succeeded, own: ObjectsOptions): boolean {
-  if (handlers.includes(SELECT_HANDLER) && own.selectEveryMs !== OBJECTS_DEFAULTS.selectEveryMs) return true
+  if (handlers.includes(SELECT_HANDLER) && own.selectEveryMs !== OBJECTS_DEFAULTS.selectEveryMs)
+    return true
   return (
-    handlers.includes('onTimer') && timers === undefined && own.timerEveryMs !== OBJECTS_DEFAULTS.timerEveryMs
+    handlers.includes('onTimer') &&
+    timers === undefined &&
+    own.timerEveryMs !== OBJECTS_DEFAULTS.timerEveryMs
   )
 }
 

@@ -90,7 +90,14 @@ export function asClaimed(request: PutRequest, content: Content, former?: Owners
   const { key, signedAt, signature, handTo } = claim
   const transfers = (former?.transfers ?? 0) + Number(changesHands(claim, former))
   const terms = termsOf(request, claim)
-  return withOwnership(content, { key, signedAt, signature, terms, transfers, ...defined({ handTo }) })
+  return withOwnership(content, {
+    key,
+    signedAt,
+    signature,
+    terms,
+    transfers,
+    ...defined({ handTo })
+  })
 }
 
 /** The first version of an object. If the key's last object had the same owner, the new one follows it (model/src/record/predecessors.ts). */
@@ -102,7 +109,10 @@ export function asCreated({ request, record }: EventFacts<PutRequest>, content: 
   return asClaimed(request, following(content, ended), ended.ownership)
 }
 
-export function changesHands({ key, handTo = key }: OwnerClaim, ownership: Ownership | undefined): boolean {
+export function changesHands(
+  { key, handTo = key }: OwnerClaim,
+  ownership: Ownership | undefined
+): boolean {
   return titleOf(ownership) !== titleOf({ key, handTo })
 }
 
@@ -124,7 +134,9 @@ export function ownerMismatch({ request, live }: EventFacts): Failure | undefine
   if (other === undefined && (live.length > 0 || request.op !== 'put')) return undefined
   const { key: found, handTo } = other?.ownership ?? {}
   const what =
-    other === undefined ? 'no object here belongs' : `the object belongs to ${found ?? 'no key'}, not`
+    other === undefined
+      ? 'no object here belongs'
+      : `the object belongs to ${found ?? 'no key'}, not`
   const why = handTo === ownedBy ? ', which has yet to adopt it' : ''
   const message = `${what} to ${ownedBy}${why}; nothing was run`
   return { code: 'OWNER_MISMATCH', message, details: { ownedBy, ...defined({ found }) } }
@@ -134,12 +146,16 @@ export function ownerMismatch({ request, live }: EventFacts): Failure | undefine
 export function provesOwner(request: TurnRequest, ownership: Ownership): boolean {
   const claim = claimOf(request)
   return (
-    claim?.key === holderOf(ownership) && (request.op !== 'delete' || claim.signedAt >= ownership.signedAt)
+    claim?.key === holderOf(ownership) &&
+    (request.op !== 'delete' || claim.signedAt >= ownership.signedAt)
   )
 }
 
 /** Why the request may not give these versions new code. */
-export function deployRefusal(request: PutRequest, versions: readonly Sibling[]): Failure | undefined {
+export function deployRefusal(
+  request: PutRequest,
+  versions: readonly Sibling[]
+): Failure | undefined {
   const { claim } = request
   const withCode = versions.filter(({ code }) => code !== undefined)
   for (const version of withCode.length > 0 ? withCode : versions) {

@@ -92,7 +92,8 @@ export class Reads {
     const cancel = this.#deadlines.set(until, 'a read takes too long', wait)
     this.#waits.set(turn.id, wait)
     counts.add('instanceReads', reads.length)
-    for (const read of reads) emit({ type: 'readInstance', turn: turn.id, key: turn.request.key, read })
+    for (const read of reads)
+      emit({ type: 'readInstance', turn: turn.id, key: turn.request.key, read })
     return undefined
   }
 
@@ -148,13 +149,18 @@ export class Reads {
   /** Calls that have queued behind a read which timed out share its failure. Each would otherwise block their instance for as long again. */
   #sharedOutage(turn: Turn, reads: readonly ReadCall[]): Failure | undefined {
     const since = turn.startedAt - ATTEMPTS_MS
-    const silent = reads.find(({ key }) => (this.#silentAt.peek(pairOf(turn, key)) ?? since) > since)
+    const silent = reads.find(
+      ({ key }) => (this.#silentAt.peek(pairOf(turn, key)) ?? since) > since
+    )
     return silent && this.#silence(silent.key)
   }
 
   #silence(key: Key): Failure {
     const { chainMs } = this.#init.options
-    return unreachable(key, `it did not answer within the ${chainMs} ms that a call may wait for its reads`)
+    return unreachable(
+      key,
+      `it did not answer within the ${chainMs} ms that a call may wait for its reads`
+    )
   }
 
   #end(wait: Wait, outage?: Failure): void {
@@ -164,7 +170,11 @@ export class Reads {
     this.#init.ready(wait.turn)
   }
 
-  #fail({ id: turn, request, invocation }: Turn, { chain, usage }: Waiting, failure: Failure): Failed {
+  #fail(
+    { id: turn, request, invocation }: Turn,
+    { chain, usage }: Waiting,
+    failure: Failure
+  ): Failed {
     const { emit, counts } = this.#init
     const [{ key }, given] = [request, invocation as Invocation]
     if (failure.code === 'INSTANCE_UNREACHABLE') counts.add('instanceReadsUnanswered')
@@ -179,7 +189,10 @@ function pairOf({ request }: Turn, key: Key): string {
   return `${request.key}\n${key}`
 }
 
-function refusalOf({ request, invocation }: Turn, { calls, reads = [] }: Waiting): Failure | undefined {
+function refusalOf(
+  { request, invocation }: Turn,
+  { calls, reads = [] }: Waiting
+): Failure | undefined {
   const { source, event, timer, isDeployed } = invocation as Invocation
   if (isRead(request)) return nestedRead(bareKey(request.key))
   if (!isOrdered(request.key) || parseStub(source) === undefined) return UNORDERED_READER
@@ -190,7 +203,10 @@ function refusalOf({ request, invocation }: Turn, { calls, reads = [] }: Waiting
 }
 
 /** What settles the reader's promise, or the failure of the reader if the instance could not answer. */
-export function resultOfRead({ id, key, method }: ReadCall, response: ClientResponse): CallResult | Failure {
+export function resultOfRead(
+  { id, key, method }: ReadCall,
+  response: ClientResponse
+): CallResult | Failure {
   if (response.ok) {
     const reply = response.op === 'get' ? response.replies.at(-1) : undefined
     return { id, ok: true, answer: { value: reply?.value ?? NO_RESULT } }
@@ -200,7 +216,9 @@ export function resultOfRead({ id, key, method }: ReadCall, response: ClientResp
   if (code === 'OUTBOX_UNSUPPORTED') return { id, ok: false, failure: unorderedTarget(key) }
   const { thrown = 'METHOD_THREW', thrownMessage = message } = details
   const failure =
-    code === 'HANDLER_THREW' ? { code: String(thrown), message: String(thrownMessage) } : { code, message }
+    code === 'HANDLER_THREW'
+      ? { code: String(thrown), message: String(thrownMessage) }
+      : { code, message }
   // Say which read has failed, or the reader's caller would take these codes for errors in its own call.
   const isUnrun = /^(?:METHOD_UNKNOWN|ARGUMENTS_INVALID)$/.test(failure.code)
   if (code !== 'HANDLER_THREW' || isUnrun)
@@ -248,10 +266,14 @@ function unsupported(message: string): Failure {
 }
 
 function unorderedTarget(key: Key): Failure {
-  return unsupported(`${key} cannot be read, because its class is always-writable and its state may be stale`)
+  return unsupported(
+    `${key} cannot be read, because its class is always-writable and its state may be stale`
+  )
 }
 
-const UNORDERED_READER = unsupported('only the instances of an ordered class can read other instances')
+const UNORDERED_READER = unsupported(
+  'only the instances of an ordered class can read other instances'
+)
 
 export const OPEN_NETWORK = unsupported(
   'reading other instances needs a private cluster; give its nodes a secret'

@@ -13,9 +13,10 @@ export interface ReplicaTick {
 const OBJECTS = 1_024
 
 export class ReplicaFailures {
-  readonly #byKey = new LruMap<Key, { readonly of: string; readonly failures: readonly TimerFailure[] }>(
-    OBJECTS
-  )
+  readonly #byKey = new LruMap<
+    Key,
+    { readonly of: string; readonly failures: readonly TimerFailure[] }
+  >(OBJECTS)
 
   note(key: Key, { version, timer, failure }: ReplicaTick): void {
     const before = this.#of(key, version)

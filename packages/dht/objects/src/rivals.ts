@@ -58,7 +58,8 @@ interface Event extends Pick<Versions, 'options'> {
 
 /** The live versions that an event sees. Outranked ones come first, because the last version stands for the object. */
 export function select(event: Event, record: ObjectRecord, alive: readonly Sibling[]): Selection {
-  if (event.options.isOpenNetwork !== true || !hasSeveralIncarnations(record)) return { live: alive }
+  if (event.options.isOpenNetwork !== true || !hasSeveralIncarnations(record))
+    return { live: alive }
   const [losers, isWanted] = [outrankedIn(record), wantedBy(event.request)]
   let own = alive.filter(({ born }) => !losers.has(born))
   let rivals = alive.filter(({ born }) => losers.has(born))
@@ -114,19 +115,27 @@ function takesPart({ request, caller }: Event, rival: Sibling, own: readonly Sib
       return request.force === true || !isGuarded
     case 'get':
       // With the capability of a waiting client, the rival could reply in the object's place.
-      return (request.mail ?? request.source) === undefined && !(isForeign && caller.capability !== undefined)
+      return (
+        (request.mail ?? request.source) === undefined &&
+        !(isForeign && caller.capability !== undefined)
+      )
     default:
       return request.op === 'merge' || (request.op === 'call' && !isForeign)
   }
 }
 
-export function hasSay({ rivalry }: Pick<Versions, 'rivalry'>, { born }: Pick<Sibling, 'born'>): boolean {
+export function hasSay(
+  { rivalry }: Pick<Versions, 'rivalry'>,
+  { born }: Pick<Sibling, 'born'>
+): boolean {
   return rivalry === undefined || !rivalry.outranked.has(born)
 }
 
 /** The live versions that decide the event: all except those of outranked rivals. */
 export function decidingVersions(facts: Versions): readonly Sibling[] {
-  return facts.rivalry === undefined ? facts.live : facts.live.filter((version) => hasSay(facts, version))
+  return facts.rivalry === undefined
+    ? facts.live
+    : facts.live.filter((version) => hasSay(facts, version))
 }
 
 /** Whether the event has to leave the version as it is. */
@@ -168,7 +177,9 @@ export function ignoredRefusers(
   const isFinal =
     outcomes.some((one) => !one.ok && NOT_THE_HANDLERS_FAULT.has(one.failure.code)) ||
     versions.every((version) => !hasSay(facts, version) || isAmong(objecting, version))
-  return facts.live.filter((version) => isAmong(objecting, version) && !(isFinal && hasSay(facts, version)))
+  return facts.live.filter(
+    (version) => isAmong(objecting, version) && !(isFinal && hasSay(facts, version))
+  )
 }
 
 /**
@@ -203,7 +214,10 @@ type Table = Readonly<Record<string, EncodedValue>>
 function tableIn(local: EncodedValue | null): Table | undefined {
   if (local === null || !isTableOfRivals(local)) return undefined
   // A handler can make its own `local` begin with these bytes, so the content is checked.
-  const [, table] = decodeBoxed(local, 'the local state', Number.POSITIVE_INFINITY) as [string, unknown]
+  const [, table] = decodeBoxed(local, 'the local state', Number.POSITIVE_INFINITY) as [
+    string,
+    unknown
+  ]
   const entries = Object.entries(table ?? {}).filter(([, value]) => value instanceof Uint8Array)
   return Object.fromEntries(entries)
 }
@@ -233,7 +247,11 @@ export function partOf(local: EncodedValue | null, born: string): EncodedValue |
 }
 
 /** The outcome of a rival's handler, with the whole table in the place of its part. */
-export function withTable(outcome: Outcome, local: EncodedValue | null, born: string | null): Outcome {
+export function withTable(
+  outcome: Outcome,
+  local: EncodedValue | null,
+  born: string | null
+): Outcome {
   if (!outcome.ok) return outcome
   const table = tableIn(local) ?? {}
   if (born === null || !outcome.localChanged)

@@ -41,7 +41,9 @@ const CONTENT_TYPE_CHARACTERS = 200
  * The messages and webhooks of a handler, if it has any.
  * @throws ModelError SEND_INVALID, VALUE_INVALID, VALUE_TOO_LARGE
  */
-export function sendsOf(actions: readonly { readonly type: string }[]): { sends?: readonly Send[] } {
+export function sendsOf(actions: readonly { readonly type: string }[]): {
+  sends?: readonly Send[]
+} {
   let sends: Send[] = []
   for (const action of actions) {
     const send = READERS[action.type]?.(action as unknown as SendAction)
@@ -65,13 +67,18 @@ const NO_REQUEST = { kind: 'request', to: '', method: '', content: new Uint8Arra
 /** An abort is not sent. It closes the sender's requests that have its context, or all of them if it has none. */
 function isAbortedBy({ context }: Send, send: Send): boolean {
   if (send.kind !== 'request' || send.isAbort) return false
-  return context === undefined || (send.context !== undefined && Buffer.compare(send.context, context) === 0)
+  return (
+    context === undefined ||
+    (send.context !== undefined && Buffer.compare(send.context, context) === 0)
+  )
 }
 
 function requestOf({ options, body: pieces }: SendAction): Send {
   const isBytes = pieces?.every((piece) => piece instanceof Uint8Array)
   const body = isBytes ? new Uint8Array(Buffer.concat(pieces as Uint8Array[])) : pieces
-  const { method, context, ...rest } = isPlainObject(options) ? options : ({} as Record<string, Value>)
+  const { method, context, ...rest } = isPlainObject(options)
+    ? options
+    : ({} as Record<string, Value>)
   const request = requestContentOf({ body, ...rest })
   if (typeof method !== 'string' || !REQUEST_METHODS.includes(method))
     throw invalid(`the method of a request is one of ${REQUEST_METHODS.join(', ')}`)
@@ -110,11 +117,13 @@ function webhookOf({ to, options }: SendAction): Send {
   const fields = optionsOf('comet.webhook', options, names)
   const { method: given = 'POST', path = '', body, contentType, context, attempts } = fields
   const method = typeof given === 'string' ? given.toUpperCase() : ''
-  if (!METHODS.includes(method)) throw invalid(`the method of a webhook is one of ${METHODS.join(', ')}`)
+  if (!METHODS.includes(method))
+    throw invalid(`the method of a webhook is one of ${METHODS.join(', ')}`)
   if (typeof path !== 'string') throw invalid('the path of a webhook is text')
   const fault = pathFault(path)
   if (fault !== undefined) throw invalid(fault)
-  if (method === 'GET' && body !== undefined) throw invalid('a webhook with the method GET has no body')
+  if (method === 'GET' && body !== undefined)
+    throw invalid('a webhook with the method GET has no body')
   if (attempts !== undefined && !isAttemptCount(attempts))
     throw invalid(`the attempts of a webhook are a whole number from 1 to ${WEBHOOK_ATTEMPTS}`)
   const content = encodeValue({ path, ...bodyOf(body, contentType) } satisfies WebhookContent)
@@ -122,13 +131,16 @@ function webhookOf({ to, options }: SendAction): Send {
 }
 
 function isAttemptCount(value: Value): value is number {
-  return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= WEBHOOK_ATTEMPTS
+  return (
+    typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= WEBHOOK_ATTEMPTS
+  )
 }
 
 /** The bytes of a body, and its default media type. */
 function encodeBody(value: Value): [body: Uint8Array, type: string] {
   if (value instanceof Uint8Array) return [value, 'application/octet-stream']
-  if (typeof value === 'string') return [new TextEncoder().encode(value), 'text/plain; charset=utf-8']
+  if (typeof value === 'string')
+    return [new TextEncoder().encode(value), 'text/plain; charset=utf-8']
   return [new TextEncoder().encode(JSON.stringify(toPlainJson(value))), 'application/json']
 }
 

@@ -54,7 +54,11 @@ export function mayShare({ request, isAlone }: Turn): boolean {
 }
 
 /** Whether the turn's commit may become part of a shared one. @param actor the id under which this node last wrote the object */
-export function isShareable({ edits, quorum }: Commit, turn: Turn, actor: Actor | undefined): boolean {
+export function isShareable(
+  { edits, quorum }: Commit,
+  turn: Turn,
+  actor: Actor | undefined
+): boolean {
   if (!mayShare(turn) || turn.facts === undefined) return false
   if (!sameQuorum(quorum, turn.facts.quorum)) return false
   // Without the actor, the dot of a new version cannot be predicted.
@@ -89,9 +93,15 @@ export class SharedCommit {
   }
 
   /** What the next turn sees: the object as it was read, with the changes so far. */
-  over({ record, local }: Pick<ReadObject, 'record' | 'local'>): Pick<ReadObject, 'record' | 'local'> {
+  over({
+    record,
+    local
+  }: Pick<ReadObject, 'record' | 'local'>): Pick<ReadObject, 'record' | 'local'> {
     const changed = this.commit.local
-    return { record: mergeToFit(this.#record, record), local: changed === undefined ? local : changed }
+    return {
+      record: mergeToFit(this.#record, record),
+      local: changed === undefined ? local : changed
+    }
   }
 
   /**

@@ -46,7 +46,9 @@ export function siblingsFull(
   if (edits.length === 1 && replacesAll(edits[0] as Edit, record.siblings)) return undefined
   // Rivals must not use up the object's room, so they count only for their own writes.
   const outranked = outrankedIn(record)
-  const isOfRival = edits.some(({ content }) => content !== undefined && outranked.has(content.born))
+  const isOfRival = edits.some(
+    ({ content }) => content !== undefined && outranked.has(content.born)
+  )
   const counted = isOfRival ? record : withoutOutranked(record)
   const before = counted.siblings
   const after = applyEdits(counted, TRIAL_ACTOR, edits).siblings
@@ -97,5 +99,8 @@ const TRIAL_ACTOR = '0000000000000000'
 
 /** Histories do not count, because they may grow while a state shrinks. */
 function bytesOf(siblings: readonly Sibling[]): number {
-  return siblings.reduce((sum, { history, createdAt, ...sibling }) => sum + siblingBytes(sibling), 0)
+  return siblings.reduce(
+    (sum, { history, createdAt, ...sibling }) => sum + siblingBytes(sibling),
+    0
+  )
 }

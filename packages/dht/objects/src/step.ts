@@ -167,7 +167,9 @@ function withEnded({ record, now, rivalry }: EventFacts, edit: Edit): Edit {
   if (edit.derived !== undefined) return edit
   const isNeeded = ({ dot }: Sibling): boolean =>
     rivalry?.replaced?.some(({ successor }) => sameDot(successor.dot, dot)) === true
-  const ended = endedSiblings(record, now).filter((one) => one.born === edit.content?.born && !isNeeded(one))
+  const ended = endedSiblings(record, now).filter(
+    (one) => one.born === edit.content?.born && !isNeeded(one)
+  )
   return { ...edit, supersedes: [...edit.supersedes, ...ended.map(({ dot }) => dot)] }
 }
 
@@ -288,12 +290,18 @@ export function failDeploy({ failure }: Failed): Step {
   const { code, message, details } = failure
   return {
     do: 'fail',
-    failure: { code, message: `${message} (in the new code)`, details: { ...details, whose: 'new' } }
+    failure: {
+      code,
+      message: `${message} (in the new code)`,
+      details: { ...details, whose: 'new' }
+    }
   }
 }
 
 /** The named properties of a version's state. Undefined if it has none, or is malformed: states from peers are stored undecoded. */
-export function propertiesOf(version: Pick<Content, 'state'>): Readonly<Record<string, unknown>> | undefined {
+export function propertiesOf(
+  version: Pick<Content, 'state'>
+): Readonly<Record<string, unknown>> | undefined {
   const value = unlessInvalid(() => decodeBoxed(version.state, 'the state', PLAIN_VALUE_BYTES))
   if (!isPlainObject(value)) return undefined
   const { [BOOKKEEPING_FIELD]: bookkeeping, ...properties } = value

@@ -31,7 +31,10 @@ interface RequestAtNode {
 
 /** The request of an event. events/restricted.ts explains `restriction`. The last three have no client. */
 export type TurnRequest =
-  (ClientRequest & { readonly restriction?: 'no-side-effects' }) | MergeRequest | TickRequest | SelectRequest
+  | (ClientRequest & { readonly restriction?: 'no-side-effects' })
+  | MergeRequest
+  | TickRequest
+  | SelectRequest
 
 /** Whether the event runs for a watcher, so that it may change nothing. */
 export function isForWatcher(request: TurnRequest): boolean {
@@ -52,7 +55,10 @@ export function isDryRun(request: TurnRequest): boolean {
  * Whether the request has the privileges of the object's owning node: the one through which the object was put. In a cluster
  * with a secret (`isClosed`), a deploy has these privileges through any node.
  */
-export function actsAsOwner({ request, caller, options }: RequestAtNode, owner: string | undefined): boolean {
+export function actsAsOwner(
+  { request, caller, options }: RequestAtNode,
+  owner: string | undefined
+): boolean {
   return caller.id === owner || (options.isClosed === true && deploys(request))
 }
 

@@ -150,7 +150,10 @@ const NONE_MADE: EventFacts['made'] = new Map()
 const NO_TICKS: EventFacts['ticks'] = new Map()
 
 /** What a turn has read of its object, from a quorum or from this node's copy. */
-export type SeenObject = Pick<ReadObject, 'record' | 'local' | 'quorum' | 'attachments' | 'at' | 'term'>
+export type SeenObject = Pick<
+  ReadObject,
+  'record' | 'local' | 'quorum' | 'attachments' | 'at' | 'term'
+>
 
 export function factsOf(
   turn: Turn,
@@ -229,7 +232,8 @@ function isOwnerWrite(facts: EventFacts): boolean {
   const { live, caller, request } = facts
   if ((request.op !== 'put' && request.op !== 'delete') || caller.object !== undefined) return false
   const latest = live.at(-1)
-  if (latest?.ownership !== undefined && holderOf(latest.ownership) === claimOf(request)?.key) return true
+  if (latest?.ownership !== undefined && holderOf(latest.ownership) === claimOf(request)?.key)
+    return true
   return latest !== undefined && actsAsOwner(facts, latest.owner)
 }
 
@@ -243,7 +247,8 @@ export function responseOf(
   const usage = reportedUsage(outcomes)
   const { op } = request
   if (op === 'merge' || op === 'tick' || op === 'select') return undefined
-  if (op === 'call' || op === 'get') return { ok: true, op: 'get', coordinator, context, usage, replies }
+  if (op === 'call' || op === 'get')
+    return { ok: true, op: 'get', coordinator, context, usage, replies }
   if (op === 'inspect') throw new Error('an inspection is answered without a step')
   return {
     ok: true,
@@ -260,7 +265,10 @@ export function responseOf(
 }
 
 /** The object's code and concurrent versions after a put, for the response. */
-function describeVersions(record: ObjectRecord, now: Millis): Pick<WriteResponse, 'code' | 'concurrent'> {
+function describeVersions(
+  record: ObjectRecord,
+  now: Millis
+): Pick<WriteResponse, 'code' | 'concurrent'> {
   const live = visibleSiblings(record, now)
   const currentHash = activeSiblings(record, now).at(-1)?.code?.hash
   return {
@@ -291,13 +299,16 @@ export function scopeOf(request: TurnRequest, everyone: boolean): ReadScope {
   if (request.op === 'put') return scopeOfPut(request, everyone)
   const scope = { everyone, maybeNew: false, narrow: !isBackground(request) }
   if (isForWatcher(request)) return { ...scope, shared: true }
-  return request.op === 'get' && request.restriction !== undefined ? { ...scope, mayDecline: true } : scope
+  return request.op === 'get' && request.restriction !== undefined
+    ? { ...scope, mayDecline: true }
+    : scope
 }
 
 function scopeOfPut(request: PutRequest, everyone: boolean): ReadScope {
   const { pin, update, quorum, restored } = request
   const conditions = conditionsOf(request)
-  const isUnconditional = (conditions?.match ?? conditions?.noneMatch ?? pin ?? restored) === undefined
+  const isUnconditional =
+    (conditions?.match ?? conditions?.noneMatch ?? pin ?? restored) === undefined
   const replaces = isUnconditional && replacesUnseen(request)
   const maybeNew = update !== true && (conditions === undefined || replaces)
   const scope =
@@ -320,7 +331,11 @@ function reportedUsage(outcomes: readonly Outcome[]): Usage {
       : outcomes.reduce((sum, { usage }) => addUsage(sum, usage), NO_USAGE)
   const { instructions, steps, memory } = usage
   if (steps === 0) return usage
-  return { instructions, steps: Math.max(MIN_REPORTED_STEPS, 2 ** Math.ceil(Math.log2(steps))), memory }
+  return {
+    instructions,
+    steps: Math.max(MIN_REPORTED_STEPS, 2 ** Math.ceil(Math.log2(steps))),
+    memory
+  }
 }
 
 export function addUsage(a: Usage, b: Usage): Usage {

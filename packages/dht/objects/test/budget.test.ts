@@ -53,7 +53,12 @@ describe('a budget', () => {
     ['twice, ten minutes apart', [0, PENALTY_DECAY_MS], PENALTY_DECAY_MS, 1],
     ['twice, just less than that apart', [0, PENALTY_DECAY_MS - 1], PENALTY_DECAY_MS, 2],
     ['three times', [0, 2 * MINUTE, 6 * MINUTE], 6 * MINUTE, 4],
-    ['again and again', [0, 2, 6, 12, 21, 30, 39].map((at) => at * MINUTE), 39 * MINUTE, MAX_PENALTY],
+    [
+      'again and again',
+      [0, 2, 6, 12, 21, 30, 39].map((at) => at * MINUTE),
+      39 * MINUTE,
+      MAX_PENALTY
+    ],
     ['twice, and ten minutes later', [0, 2 * MINUTE], 2 * MINUTE + PENALTY_DECAY_MS, 1],
     [
       'three times, and just less than ten minutes later',
@@ -97,7 +102,10 @@ describe('a budget', () => {
     budget.spend(1_000, day + 2 * MINUTE)
     const waits = budget.waitMs(day + 2 * MINUTE)
     assert.equal(budget.waitMs(0), waits)
-    assert.deepEqual([budget.penalty(PENALTY_DECAY_MS - 1), budget.penalty(PENALTY_DECAY_MS)], [2, 1])
+    assert.deepEqual(
+      [budget.penalty(PENALTY_DECAY_MS - 1), budget.penalty(PENALTY_DECAY_MS)],
+      [2, 1]
+    )
   })
 
   it('lets no more be spent in any time than a full bucket, the gain, and the last one', () => {
@@ -130,7 +138,9 @@ describe('a tally', () => {
     const tally = new SlidingSum()
     tally.add(60, 10_000)
     tally.add(40, 59_000)
-    const read = [59_999, MINUTE, MINUTE + 30_000, 2 * MINUTE, 10 * MINUTE].map((at) => tally.lastMinute(at))
+    const read = [59_999, MINUTE, MINUTE + 30_000, 2 * MINUTE, 10 * MINUTE].map((at) =>
+      tally.lastMinute(at)
+    )
     assert.deepEqual(read, [100, 100, 50, 0, 0])
   })
 })

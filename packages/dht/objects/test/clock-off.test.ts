@@ -15,7 +15,10 @@ describe('with a wrong clock, a coordinator', () => {
   it('leaves lifetimes and ticks to others', () => {
     assert.equal(clockFailure(HOUR, { ...put, expiresAt: 9 }, plain)?.code, 'CLOCK_OFF')
     assert.equal(clockFailure(HOUR, { op: 'get', key: 'k' }, mortal)?.code, 'CLOCK_OFF')
-    assert.equal(clockFailure(HOUR, { op: 'tick', key: 'k', on: 'primary' }, plain)?.code, 'CLOCK_OFF')
+    assert.equal(
+      clockFailure(HOUR, { op: 'tick', key: 'k', on: 'primary' }, plain)?.code,
+      'CLOCK_OFF'
+    )
     assert.equal(
       lifetimeFailure(HOUR, [{ supersedes: [], content: { ...content, expiresAt: 9 } }])?.code,
       'CLOCK_OFF'

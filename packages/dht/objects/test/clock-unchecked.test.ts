@@ -12,7 +12,10 @@ const get = { op: 'get', key: 'k' } as const
 const put = { op: 'put', key: 'k', value: encodeValue(1) } as const
 const plain = record('{a1} a1=x')
 const withCode = record('{a1} a1=x!get')
-const expiring = { ...plain, siblings: plain.siblings.map((sibling) => ({ ...sibling, expiresAt: 500 })) }
+const expiring = {
+  ...plain,
+  siblings: plain.siblings.map((sibling) => ({ ...sibling, expiresAt: 500 }))
+}
 
 /** How often the event reads all replicas, if each read finds `stored`. */
 function fullReads(request: TurnRequest, stored: ObjectRecord, isBeingChecked = true): number {
@@ -29,7 +32,11 @@ function fullReads(request: TurnRequest, stored: ObjectRecord, isBeingChecked = 
   core.arrive(1, request, { id: 'A' }, 0)
   if (effects[0]?.type === 'refresh') core.refreshed(1, copy, 0)
   for (let read = 0; read < 3; read++)
-    core.reconciled(1, { ...copy, quorum: { n: 3, r: 1, w: 1 }, list: ['A'], answers: new Map() }, 0)
+    core.reconciled(
+      1,
+      { ...copy, quorum: { n: 3, r: 1, w: 1 }, list: ['A'], answers: new Map() },
+      0
+    )
   assert.deepEqual(
     effects.filter((effect) => effect.type === 'respond' && effect.response?.ok === false),
     []

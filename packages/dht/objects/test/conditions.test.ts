@@ -37,7 +37,12 @@ describe('a put where nothing may be', () => {
       meets: '{a1} a1=x',
       ends: FAILS
     },
-    { it: 'asks no handler then', does: 'put y!put if absent', meets: '{a1} a1=x!update', ends: FAILS }
+    {
+      it: 'asks no handler then',
+      does: 'put y!put if absent',
+      meets: '{a1} a1=x!update',
+      ends: FAILS
+    }
   ])
 })
 
@@ -161,7 +166,10 @@ it('the failure says what is there', () => {
     const [answer] = answers
     return answer?.ok === false ? answer.failure.message : undefined
   }
-  assert.equal(messageOf({ match: '*' }, '{}'), 'there is no object under this key; nothing was written')
+  assert.equal(
+    messageOf({ match: '*' }, '{}'),
+    'there is no object under this key; nothing was written'
+  )
   assert.equal(
     messageOf({ noneMatch: '*' }, '{a1} a1=x'),
     'there is an object under this key already: it is version aaaaaaaa:1; nothing was written'

@@ -83,9 +83,11 @@ class Node {
     const siblings = found.siblings.map((sibling) => ({ ...sibling, owner: 'ann' }))
     const object = { record: { ...found, siblings }, local: null }
     const everyone = { quorum: { n: 3, r: 2, w: 2 }, list: ['A'], answers: new Map() }
-    if (this.effects.at(-1)?.type === 'read') this.core.reconciled(turn, { ...object, ...everyone }, this.now)
+    if (this.effects.at(-1)?.type === 'read')
+      this.core.reconciled(turn, { ...object, ...everyone }, this.now)
     const outcome = micros === undefined ? { ...RAN, ...more } : { ...RAN, micros }
-    while (this.effects.at(-1)?.type === 'sandbox.invoke') this.core.finished(turn, outcome, this.now)
+    while (this.effects.at(-1)?.type === 'sandbox.invoke')
+      this.core.finished(turn, outcome, this.now)
     const last = this.effects.at(-1)
     if (last?.type !== 'respond') return last?.type ?? 'nothing'
     return last.response.ok ? 'ok' : last.response.failure.code
@@ -243,7 +245,11 @@ describe('the share of a node', () => {
     core.reconciled(1, { record: record(ACTIVE), local: null, ...everyone }, now)
     const { usage } = RAN
     const lookup = { id: 1, type: 'lookup', key: 'k' } as const
-    core.finished(1, { ok: true, chain: 'c', calls: [lookup], privileged: false, usage, micros: 30_000 }, now)
+    core.finished(
+      1,
+      { ok: true, chain: 'c', calls: [lookup], privileged: false, usage, micros: 30_000 },
+      now
+    )
     core.called(1, { id: 1, ok: true, answer: { nodes: [] } })
     assert.equal(effects.at(-1)?.type, 'sandbox.resume')
     core.finished(1, { ...RAN, micros: 40_000 }, now)

@@ -5,7 +5,12 @@ import { scenario } from './scenario.ts'
 
 describe('delete', () => {
   rows([
-    { it: 'of nothing writes nothing', does: 'delete', meets: '{}', ends: 'respond 1 ok {} wrote nothing' },
+    {
+      it: 'of nothing writes nothing',
+      does: 'delete',
+      meets: '{}',
+      ends: 'respond 1 ok {} wrote nothing'
+    },
     {
       it: 'of what is deleted writes nothing',
       does: 'delete',

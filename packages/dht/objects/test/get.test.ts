@@ -25,8 +25,18 @@ describe('get: what is there answers', () => {
       ends: 'respond 1 ok {a1} a1=x'
     },
     { it: 'a tombstone: no reply', does: 'get', meets: '{a2} a2=†', ends: 'respond 1 ok {a2}' },
-    { it: 'what has expired: no reply', does: 'get', meets: '{a1} a1=x@100', ends: 'respond 1 ok {a1}' },
-    { it: 'what is about to expire', does: 'get', meets: '{a1} a1=x@101', ends: 'respond 1 ok {a1} a1=x' },
+    {
+      it: 'what has expired: no reply',
+      does: 'get',
+      meets: '{a1} a1=x@100',
+      ends: 'respond 1 ok {a1}'
+    },
+    {
+      it: 'what is about to expire',
+      does: 'get',
+      meets: '{a1} a1=x@101',
+      ends: 'respond 1 ok {a1} a1=x'
+    },
     {
       it: 'siblings, each of them',
       does: 'get',
@@ -233,7 +243,10 @@ describe('get: where there are too many versions', () => {
     {
       it: 'one that leaves fewer is let in: equal versions become one',
       does: 'get',
-      meets: `${many(SIBLINGS + 1, 'x!get')} a${SIBLINGS + 2}=x!get`.replace(/^{a\d+}/, `{a${SIBLINGS + 2}}`),
+      meets: `${many(SIBLINGS + 1, 'x!get')} a${SIBLINGS + 2}=x!get`.replace(
+        /^{a\d+}/,
+        `{a${SIBLINGS + 2}}`
+      ),
       asks: ['get x → keep xx'],
       ends: `permit → commit 1 [xx!get over a1 a${SIBLINGS + 2}] as 3.2.2`
     },
@@ -250,7 +263,9 @@ describe('get: where there are too many versions', () => {
 describe('get: the replies of many versions', () => {
   /** A get of 40 versions, each of which has answered with this many bytes. The first `rivals` of them are outranked. */
   function step(replyBytes: number, rivals = 0) {
-    const object = record(`{a40} ${Array.from({ length: 40 }, (_, at) => `a${at + 1}=v${at}!get`).join(' ')}`)
+    const object = record(
+      `{a40} ${Array.from({ length: 40 }, (_, at) => `a${at + 1}=v${at}!get`).join(' ')}`
+    )
     const outcome: Outcome = {
       ok: true,
       decision: 'keep',
@@ -267,7 +282,9 @@ describe('get: the replies of many versions', () => {
       request: { op: 'get', key: 'k' },
       caller: { id: 'client' },
       record: object,
-      live: object.siblings.map((version, at) => (at < rivals ? { ...version, born: 'rival' } : version)),
+      live: object.siblings.map((version, at) =>
+        at < rivals ? { ...version, born: 'rival' } : version
+      ),
       ...(rivals > 0 && { rivalry: { outranked: new Set(['rival']), passedOver: [] } }),
       local: null,
       ...timeless,
@@ -292,7 +309,14 @@ describe('get: the replies of many versions', () => {
     const { object, step: done } = step(max)
     assert.ok(done.do === 'commit')
     const { context, replies = [] } = done.answer(object, [])
-    const response = { ok: true, op: 'get', coordinator: 'A', context, usage: NO_USAGE, replies } as const
+    const response = {
+      ok: true,
+      op: 'get',
+      coordinator: 'A',
+      context,
+      usage: NO_USAGE,
+      replies
+    } as const
     const message = { type: 'response', id: 1, response } as const
     assert.deepEqual(decodeMessage(encodeMessage(message)), message)
   })

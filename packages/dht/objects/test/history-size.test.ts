@@ -12,8 +12,9 @@ test('a sibling can shrink although all together are too large, and it gains a h
   const version = siblings[0]!
   const failureAt = (stateBytes: number) => {
     const content = { ...version, state: new Uint8Array(stateBytes) }
-    return siblingsFull({ ...base, siblings }, [{ supersedes: [version.dot], content, basis: { version } }])
-      ?.code
+    return siblingsFull({ ...base, siblings }, [
+      { supersedes: [version.dot], content, basis: { version } }
+    ])?.code
   }
   assert.deepEqual([failureAt(49), failureAt(51)], [undefined, 'SIBLINGS_FULL'])
 })

@@ -12,8 +12,17 @@ const NOTHING = { spent: 0, allowed: 1, penalty: 1, waitMs: 0 }
 
 function inspected(answers: [string, ObjectRecord | undefined][], list = 'ABCDEF', n = 3) {
   const response = inspection(
-    { record: OBJECT, local: null, quorum: { n, r: 1, w: 1 }, list: [...list], answers: new Map(answers) },
-    summaries({ request: { op: 'inspect', key: 'k' }, caller: { id: 'A' }, options: {} }, OBJECT.siblings),
+    {
+      record: OBJECT,
+      local: null,
+      quorum: { n, r: 1, w: 1 },
+      list: [...list],
+      answers: new Map(answers)
+    },
+    summaries(
+      { request: { op: 'inspect', key: 'k' }, caller: { id: 'A' }, options: {} },
+      OBJECT.siblings
+    ),
     'A',
     {
       ...{ cpuMicros: NOTHING, bytes: NOTHING, ownerCpuMicros: NOTHING, ownerBytes: NOTHING },
@@ -42,7 +51,12 @@ describe('inspect', () => {
   it('shows each version with its code’s hash and handlers, never its state or source', () => {
     const { versions } = inspected([['A', OBJECT]])
     assert.deepEqual(
-      versions.map(({ kind, codeHash, handlers, expiresAt }) => [kind, codeHash, handlers.join(), expiresAt]),
+      versions.map(({ kind, codeHash, handlers, expiresAt }) => [
+        kind,
+        codeHash,
+        handlers.join(),
+        expiresAt
+      ]),
       [
         ['tombstone', undefined, '', undefined],
         ['value', code('get').hash, 'onGet', 500]

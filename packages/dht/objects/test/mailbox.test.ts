@@ -8,7 +8,10 @@ describe('mailboxes', () => {
   it('one turn of a key is inside; the others are called in the order in which they came to the gate', () => {
     const gates = new Mailboxes(9, () => false)
     for (let turn = 1; turn <= 3; turn++) gates.arrive('k')
-    assert.deepEqual([gates.enter('k', 2), gates.enter('k', 1), gates.enter('k', 3)], [true, false, false])
+    assert.deepEqual(
+      [gates.enter('k', 2), gates.enter('k', 1), gates.enter('k', 3)],
+      [true, false, false]
+    )
     assert.deepEqual(
       [gates.end('k', 2, false), gates.end('k', 1, false), gates.end('k', 3, false)],
       [1, 3, undefined]
@@ -55,7 +58,9 @@ describe('mailboxes', () => {
 })
 
 it('mailboxes: whoever wants in gets in, one at a time, first come first served', async () => {
-  const steps = fc.array(fc.constantFrom('arrive', 'arrive', 'enter', 'leave', 'give up'), { maxLength: 80 })
+  const steps = fc.array(fc.constantFrom('arrive', 'arrive', 'enter', 'leave', 'give up'), {
+    maxLength: 80
+  })
   await fc.assert(
     fc.property(steps, (list) => {
       const gates = new Mailboxes(5, () => false)

@@ -8,7 +8,10 @@ import type { EventFacts, Step } from '../src/step.ts'
 const DONE = { do: 'fail' } as Step
 
 /** Each version has a letter as its `born`, and capitals are outranked rivals. @returns the groups that onMerge has got */
-function runsOf(letters: string, failureOf: (names: string) => Failure['code'] | undefined): string[] {
+function runsOf(
+  letters: string,
+  failureOf: (names: string) => Failure['code'] | undefined
+): string[] {
   const live = [...letters].map((born) => ({ born }) as Sibling)
   const outranked = new Set(letters.match(/[A-Z]/g))
   const facts = { live, made: new Map(), rivalry: { outranked } } as unknown as EventFacts
@@ -17,7 +20,8 @@ function runsOf(letters: string, failureOf: (names: string) => Failure['code'] |
     const born = group.map((version) => version.born).join('')
     const code = failureOf(born)
     runs.push(born)
-    const result = code === undefined ? { merged: { born } as Sibling } : { failure: { code, message: '' } }
+    const result =
+      code === undefined ? { merged: { born } as Sibling } : { failure: { code, message: '' } }
     return next({ facts: current, results: [{ group, ...result }] })
   }
   assert.equal(

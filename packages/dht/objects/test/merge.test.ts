@@ -174,7 +174,12 @@ describe('merge: nobody asks', () => {
       asks: ['merge a1=x c1=v → keep p', 'merge b1=y d1=w → keep q'],
       ends: 'commit 1 [p!merge over a1 c1, q!merge.put over b1 d1] as 3.2.2'
     },
-    { it: 'does nothing where one is left', does: 'merge', meets: '{a1 b2} b2=z!merge', ends: 'ended 1' },
+    {
+      it: 'does nothing where one is left',
+      does: 'merge',
+      meets: '{a1 b2} b2=z!merge',
+      ends: 'ended 1'
+    },
     {
       it: 'does nothing where equals are left: what two coordinators made of the same versions',
       does: 'merge',

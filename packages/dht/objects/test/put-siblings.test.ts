@@ -1,7 +1,13 @@
 // What a put does where there are several versions, and how many it may leave behind.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type ObjectRecord, type PutRequest, SIBLINGS, SIBLINGS_BYTES, VALUE_BYTES } from '@halley/model'
+import {
+  type ObjectRecord,
+  type PutRequest,
+  SIBLINGS,
+  SIBLINGS_BYTES,
+  VALUE_BYTES
+} from '@halley/model'
 import { actor, life, vector } from '../../model/test/words.ts'
 import { putStep } from '../src/events/put.ts'
 import { rows } from './rows.ts'

@@ -10,7 +10,12 @@ import { scenario } from './scenario.ts'
 
 describe('put over nothing', () => {
   rows([
-    { it: 'stores a passive value', does: 'put x', meets: '{}', ends: 'permit → commit 1 [x#new] as 3.2.2' },
+    {
+      it: 'stores a passive value',
+      does: 'put x',
+      meets: '{}',
+      ends: 'permit → commit 1 [x#new] as 3.2.2'
+    },
     {
       it: 'stores what onPut accepted',
       does: 'put x!put',
@@ -82,7 +87,13 @@ describe('an update', () => {
     const emit = (effect: ObjectsEffect) => {
       if (effect.type === 'read') reads.push(effect.scope.maybeNew)
     }
-    const core = new Objects({ self: 'A', secret: '', options: OBJECTS_DEFAULTS, wall: () => 100, emit })
+    const core = new Objects({
+      self: 'A',
+      secret: '',
+      options: OBJECTS_DEFAULTS,
+      wall: () => 100,
+      emit
+    })
     const put = { op: 'put' as const, key: 'k', value: encodeValue(1) }
     core.arrive(1, put, { id: 'client' }, 100)
     core.arrive(2, { ...put, update: true }, { id: 'client' }, 100)
@@ -251,7 +262,8 @@ describe('put over an active object: the old one decides', () => {
 })
 
 describe('put: how many handlers its code may define', () => {
-  const code = (count: number, last = 'x'): string => [...Array(count - 1).fill('x'), last].join('.')
+  const code = (count: number, last = 'x'): string =>
+    [...Array(count - 1).fill('x'), last].join('.')
   const max = code(HANDLERS, 'y'.repeat(HANDLER_CHARACTERS - 2))
   const tooLong = code(2, 'y'.repeat(HANDLER_CHARACTERS - 1))
 

@@ -99,7 +99,10 @@ describe('get: directly, at a home that is not the coordinator', () => {
     const object = { record: EMPTY_RECORD, list: ['B', 'C', 'A'], quorum: { n: 3, r: 2, w: 2 } }
     assert.equal(shouldDecline(request, object, [sibling('a1=x!get')], 'A'), false)
     assert.equal(shouldDecline(request, object, [sibling('a1=x!get')], 'D'), true)
-    assert.equal(shouldDecline({ ...request, watching: true }, object, [sibling('a1=x!get')], 'D'), false)
+    assert.equal(
+      shouldDecline({ ...request, watching: true }, object, [sibling('a1=x!get')], 'D'),
+      false
+    )
   })
 
   it('is left to the coordinator where quorums do not overlap: there only it sees what it has just written', () => {

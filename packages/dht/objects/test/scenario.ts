@@ -144,13 +144,20 @@ class Player {
           ...(value === undefined ? {} : { value: encodeValue(value) })
         }
       })
-    return { ok: true, chain: `${turn}`, calls, privileged: words.includes('signed'), usage: NO_USAGE }
+    return {
+      ok: true,
+      chain: `${turn}`,
+      calls,
+      privileged: words.includes('signed'),
+      usage: NO_USAGE
+    }
   }
 
   #heard(effect: ObjectsEffect): void {
     if (effect.type === 'sandbox.invoke') this.#invocations.set(effect.turn, effect.invocation)
     this.trace.push(showEffect(effect))
-    if (effect.type === 'permit' && this.#granted.has(effect.turn)) this.#core.permitted(effect.turn, true)
+    if (effect.type === 'permit' && this.#granted.has(effect.turn))
+      this.#core.permitted(effect.turn, true)
   }
 }
 
@@ -298,13 +305,16 @@ function laterOf(words: readonly string[]): Pick<Succeeded, 'replies'> {
 // `#1 x`, `#1 fails CODE`
 function resultOf([name = '', ...words]: string[]): CallResult {
   const id = Number(name.slice(1))
-  if (words[0] === 'fails') return { id, ok: false, failure: { code: words[1] as string, message: '' } }
+  if (words[0] === 'fails')
+    return { id, ok: false, failure: { code: words[1] as string, message: '' } }
   return { id, ok: true, answer: { value: encodeValue(words[0]) } }
 }
 
 function showResult(result: CallResult): string {
   if (!result.ok) return `#${result.id}!${result.failure.code}`
-  return 'value' in result.answer ? `#${result.id}=${showState(result.answer.value)}` : `#${result.id}`
+  return 'value' in result.answer
+    ? `#${result.id}=${showState(result.answer.value)}`
+    : `#${result.id}`
 }
 
 function showInvocation(invocation: Invocation): string {

@@ -86,7 +86,12 @@ class Played {
   }
 
   /** What comes of an event that finds this object, and whose handlers all use so much. */
-  event(request: TurnRequest, object: string, usage: Partial<Usage> = {}, more: object = {}): string {
+  event(
+    request: TurnRequest,
+    object: string,
+    usage: Partial<Usage> = {},
+    more: object = {}
+  ): string {
     const turn = ++this.#turns
     this.effects.length = 0
     this.core.arrive(turn, request, this.caller, this.now)
@@ -130,7 +135,10 @@ const REFUSING = { decision: 'refuse' }
 describe('the budgets of objects', () => {
   it('an object that has used its CPU is refused before any handler runs, and served again when it has some', () => {
     const played = new Played({ objectCpuMs: 12 })
-    assert.deepEqual([played.event(GET, ACTIVE, DEAR), played.event(GET, ACTIVE, DEAR)], ['ok', 'ok'])
+    assert.deepEqual(
+      [played.event(GET, ACTIVE, DEAR), played.event(GET, ACTIVE, DEAR)],
+      ['ok', 'ok']
+    )
     assert.equal(played.event(GET, ACTIVE, DEAR), 'BUDGET_EXCEEDED')
     assert.ok(!played.effects.some(({ type }) => type === 'sandbox.invoke' || type === 'commit'))
     const { message, details } = played.failure
@@ -146,7 +154,8 @@ describe('the budgets of objects', () => {
 
   it('puts its ticks and merges off', () => {
     const played = new Played({ objectCpuMs: 5 })
-    const merge = () => played.event({ op: 'merge', key: 'k' }, '{a1 b1} a1=x!merge b1=y!merge', DEAR)
+    const merge = () =>
+      played.event({ op: 'merge', key: 'k' }, '{a1 b1} a1=x!merge b1=y!merge', DEAR)
     assert.deepEqual([merge(), merge()], ['commit', 'put off'])
   })
 
@@ -223,11 +232,18 @@ describe('the budgets of objects', () => {
     const spent = (key: string): number => {
       played.event({ op: 'inspect', key }, ACTIVE)
       const answer = played.effects.at(-1)
-      assert.ok(answer?.type === 'respond' && answer.response.ok && answer.response.op === 'inspect')
+      assert.ok(
+        answer?.type === 'respond' && answer.response.ok && answer.response.op === 'inspect'
+      )
       return answer.response.spent.bytes.spent
     }
     const changed = { state: BYTES, stateChanged: true }
-    const merge = played.event({ op: 'merge', key: 'k' }, '{a1 b1} a1=x!merge b1=y!merge', {}, changed)
+    const merge = played.event(
+      { op: 'merge', key: 'k' },
+      '{a1 b1} a1=x!merge b1=y!merge',
+      {},
+      changed
+    )
     const asked = played.event({ op: 'get', key: 'm' }, ACTIVE, {}, changed)
     assert.deepEqual([merge, asked], ['commit', 'permit'])
     assert.ok(spent('k') >= 2_000 && spent('k') < 4_000, `${spent('k')} bytes`)
@@ -260,7 +276,10 @@ describe('the budget of an owner', () => {
       keys.map((key) => played.event({ op: 'get', key }, ACTIVE, DEAR)),
       ['ok', 'ok', 'ok', 'BUDGET_EXCEEDED']
     )
-    assert.match(played.failure.message, /objects of this owner have used their CPU, 20 ms a minute/)
+    assert.match(
+      played.failure.message,
+      /objects of this owner have used their CPU, 20 ms a minute/
+    )
     assert.equal(played.core.counts.all().ownersOverspent, 1)
   })
 

@@ -64,14 +64,16 @@ function round(
       found.commit = effect.commit
       core.committed(1, there, [])
     } else if (effect.type === 'ended') found.done = effect.done
-    else if (effect.type === 'respond' && !effect.response.ok) found.failure = effect.response.failure.code
+    else if (effect.type === 'respond' && !effect.response.ok)
+      found.failure = effect.response.failure.code
   }
   return { invocations, ...found, counts: core.counts.all() }
 }
 
 function outcomeOf(invocation: Invocation, handler: Handler): Outcome {
   const did = handler(invocation)
-  if (typeof did === 'string') return { ok: false, failure: { code: did, message: '' }, usage: NO_USAGE }
+  if (typeof did === 'string')
+    return { ok: false, failure: { code: did, message: '' }, usage: NO_USAGE }
   return {
     ok: true,
     decision: 'keep',
@@ -115,7 +117,12 @@ describe('a tick of the object', () => {
   it('runs onTimer, and writes what it did together with the next due time', () => {
     const there = timed('{a1} a1=x!timer', [timer('beat', 900, 300)])
     const ran = round(PRIMARY, there, () => ({ state: encodeValue('y') }))
-    assert.deepEqual(ran.invocations[0]?.timer, { name: 'beat', due: 900, missed: 0, on: 'primary' })
+    assert.deepEqual(ran.invocations[0]?.timer, {
+      name: 'beat',
+      due: 900,
+      missed: 0,
+      on: 'primary'
+    })
     const edit = made(ran)
     assert.equal(dues(edit), 'beat 1200')
     assert.equal(showState(edit.content?.state as Uint8Array), 'y')
@@ -194,7 +201,11 @@ describe('a tick of the object', () => {
   })
 
   it('of several versions runs on the latest that has the timer, and another one stays', () => {
-    const there = timed('{a1 b1} a1=x!timer b1=y!timer', [timer('beat', 900, 300)], [timer('beat', 950, 300)])
+    const there = timed(
+      '{a1 b1} a1=x!timer b1=y!timer',
+      [timer('beat', 900, 300)],
+      [timer('beat', 950, 300)]
+    )
     const ran = round(PRIMARY, there, () => ({ state: encodeValue('z') }))
     assert.equal(ran.invocations[0]?.timer?.due, 950)
     const edit = made(ran)
@@ -206,7 +217,11 @@ describe('a tick of the object', () => {
 
 describe('a tick that fails', () => {
   it('is retried no later than the next one where the timer repeats, and counted', () => {
-    const ran = round(PRIMARY, timed('{a1} a1=x!timer', [timer('beat', 900, 300)]), () => 'HANDLER_THREW')
+    const ran = round(
+      PRIMARY,
+      timed('{a1} a1=x!timer', [timer('beat', 900, 300)]),
+      () => 'HANDLER_THREW'
+    )
     assert.equal(dues(made(ran)), 'beat 1200')
     assert.equal(showState(made(ran).content?.state as Uint8Array), 'x')
     assert.deepEqual([ran.counts.ticksFailed, ran.counts.ticks, ran.done], [1, 0, true])
@@ -263,7 +278,11 @@ describe('a tick of a replica', () => {
     assert.deepEqual(edits, [])
     const done = unpackTicks([life('0')], local as Uint8Array).get('pulse') as number
     assert.ok(done > 700 && done <= 1_000 && (done - tick.due) % 300 === 0)
-    assert.equal(round(REPLICA, there, undefined, local as Uint8Array).commit, undefined, 'and does it once')
+    assert.equal(
+      round(REPLICA, there, undefined, local as Uint8Array).commit,
+      undefined,
+      'and does it once'
+    )
   })
 
   it('says how many it missed since its last one', () => {
@@ -306,13 +325,20 @@ describe('timers that handlers set', () => {
       undefined
     )
     const clear: TimerAction = { type: 'clear', name: 'tick' }
-    assert.equal(made(round(put, record('{}'), () => ({ timers: [clear] }))).content?.timers, undefined)
+    assert.equal(
+      made(round(put, record('{}'), () => ({ timers: [clear] }))).content?.timers,
+      undefined
+    )
   })
 
   it('end the timer that an object was given, but not one of the same name that it set itself', () => {
     const set: TimerAction = { type: 'set', name: 'mine', at: 3_000, on: 'primary' }
     const after = (tick: Timer) =>
-      dues(made(round({ op: 'get', key: 'k' }, timed('{a1} a1=x!get', [tick]), () => ({ timers: [set] }))))
+      dues(
+        made(
+          round({ op: 'get', key: 'k' }, timed('{a1} a1=x!get', [tick]), () => ({ timers: [set] }))
+        )
+      )
     assert.equal(after({ ...timer('tick', 5_000, 600), given: true }), 'mine 3000')
     assert.equal(after(timer('tick', 5_000, 600)), 'mine 3000, tick 5000')
   })
@@ -320,7 +346,9 @@ describe('timers that handlers set', () => {
   it('are those that its onPut sets, if it sets any', () => {
     const set: TimerAction = { type: 'set', name: 'mine', at: 3_000, every: 500, on: 'replica' }
     const edit = made(round(put, record('{}'), () => ({ timers: [set] })))
-    assert.deepEqual(edit.content?.timers, [{ name: 'mine', due: 3_000, every: 500, on: 'replica' }])
+    assert.deepEqual(edit.content?.timers, [
+      { name: 'mine', due: 3_000, every: 500, on: 'replica' }
+    ])
   })
 
   it('make a version though the state stays as it was', () => {
@@ -344,9 +372,13 @@ describe('timers that handlers set', () => {
   })
 
   it('too often, under too long a name or too many of them are refused', () => {
-    const refused = (timers: readonly TimerAction[]) => round(put, record('{}'), () => ({ timers })).failure
+    const refused = (timers: readonly TimerAction[]) =>
+      round(put, record('{}'), () => ({ timers })).failure
     assert.equal(refused([{ type: 'set', name: 'a', every: 99, on: 'primary' }]), 'TIMER_INVALID')
-    assert.equal(refused([{ type: 'set', name: 'é'.repeat(33), every: 10, on: 'primary' }]), 'TIMER_INVALID')
+    assert.equal(
+      refused([{ type: 'set', name: 'é'.repeat(33), every: 10, on: 'primary' }]),
+      'TIMER_INVALID'
+    )
     assert.equal(refused([{ type: 'clear', name: '' }]), 'TIMER_INVALID')
     const many = Array.from(
       { length: 17 },

@@ -29,9 +29,12 @@ const STARTS = [
   '{a1} a1=†'
 ]
 
-const moves = fc.array(fc.record({ arrive: fc.nat(2 * REQUESTS.length), pick: fc.nat(), how: fc.nat(9) }), {
-  maxLength: 60
-})
+const moves = fc.array(
+  fc.record({ arrive: fc.nat(2 * REQUESTS.length), pick: fc.nat(), how: fc.nat(9) }),
+  {
+    maxLength: 60
+  }
+)
 
 it('each turn is answered exactly once, whatever comes back in whatever order', async () => {
   await fc.assert(fc.property(fc.constantFrom(...STARTS), moves, play), { seed: 111, numRuns: 500 })
@@ -69,7 +72,10 @@ function play(start: string, list: readonly Move[]): void {
     const deciding = open.filter(({ type }) =>
       ['sandbox.invoke', 'permit', 'commit', 'refresh'].includes(type)
     )
-    assert.ok(deciding.length <= 1, `${deciding.map(({ type, turn }) => `${type} ${turn}`)} at a time`)
+    assert.ok(
+      deciding.length <= 1,
+      `${deciding.map(({ type, turn }) => `${type} ${turn}`)} at a time`
+    )
     assert.equal(core.size, turns - answered.size)
   }
   for (let next = open.shift(); next !== undefined; next = open.shift()) answer(next, 9)
@@ -82,7 +88,12 @@ function play(start: string, list: readonly Move[]): void {
 }
 
 // `how` below 2 is bad news; the rest are good news of several kinds.
-function answerTo(core: Objects, effect: ObjectsEffect, how: number, object: ObjectRecord): ObjectRecord {
+function answerTo(
+  core: Objects,
+  effect: ObjectsEffect,
+  how: number,
+  object: ObjectRecord
+): ObjectRecord {
   const { turn } = effect
   const failure = { code: 'STORAGE_FAILED', message: '' }
   const bad = how < 2
@@ -114,7 +125,10 @@ function answerTo(core: Objects, effect: ObjectsEffect, how: number, object: Obj
       const before = object.context[actor('a')] ?? 0
       const after = applyEdits(object, actor('a'), edits)
       const made = (after.context[actor('a')] ?? 0) - before
-      const dots = Array.from({ length: made }, (_, at) => ({ actor: actor('a'), counter: before + at + 1 }))
+      const dots = Array.from({ length: made }, (_, at) => ({
+        actor: actor('a'),
+        counter: before + at + 1
+      }))
       if (bad) core.uncommitted(turn, failure)
       else core.committed(turn, after, dots)
       return bad ? object : after
@@ -125,7 +139,8 @@ function answerTo(core: Objects, effect: ObjectsEffect, how: number, object: Obj
 }
 
 function outcome(how: number): Outcome {
-  if (how < 2) return { ok: false, failure: { code: 'HANDLER_THREW', message: '' }, usage: NO_USAGE }
+  if (how < 2)
+    return { ok: false, failure: { code: 'HANDLER_THREW', message: '' }, usage: NO_USAGE }
   return {
     ok: true,
     decision: how < 4 ? 'refuse' : 'keep',

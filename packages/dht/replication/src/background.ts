@@ -78,7 +78,11 @@ export type BackgroundInput =
       readonly unmet?: number
     }
   /** The stored index at the start, in order, in batches. `last`: there are no more. */
-  | { readonly type: 'storage.indexed'; readonly entries: readonly IndexEntry[]; readonly last: boolean }
+  | {
+      readonly type: 'storage.indexed'
+      readonly entries: readonly IndexEntry[]
+      readonly last: boolean
+    }
   /** A page of the index: answers the effect `storage.list`. */
   | { readonly type: 'storage.listed'; readonly id: number; readonly page: Page<IndexEntry> }
   /** An operator wants a key repaired, or everything. Answered by the effect `operator.repaired`. */
@@ -169,7 +173,10 @@ export class Background {
     const leases = new Leases({ ...init, isClosed })
     const parts = { ...init, throttle, listings, leases, prng, isVisitor, isClosed }
     this.#init = parts
-    const handoff = new Handoff({ ...parts, hearsOthers: () => this.#absence.hearsOthers(init.wall()) })
+    const handoff = new Handoff({
+      ...parts,
+      hearsOthers: () => this.#absence.hearsOthers(init.wall())
+    })
     this.handoff = handoff
     this.timers = new Timers(parts)
     this.merges = new Merges({ ...parts, prng: prng.fork('meetings') })
@@ -285,7 +292,9 @@ export class Background {
       // An old copy may belong to an object whose tombstone is purged, so the homes are asked before they get it. That is needless if a
       // tombstone would still exist, and proves nothing if no other node ever had the version.
       isOld: (record) =>
-        this.#isOld(record) && !this.#absence.wasHomeOfAllLately(init.wall()) && !this.#mayBeOnlyCopy(record)
+        this.#isOld(record) &&
+        !this.#absence.wasHomeOfAllLately(init.wall()) &&
+        !this.#mayBeOnlyCopy(record)
     })
     this.#leftovers = new Leftovers({ ...parts, handoff, vouching, prng: prng.fork('leftovers') })
     this.#recordCheck = new RecordCheck({ ...parts, prng: prng.fork('record check') })
@@ -373,7 +382,8 @@ export class Background {
 
   /** A background RPC of this node has ended. */
   rpcEnded(peer: NodeId, tookMs: Millis, answer: Message | undefined): void {
-    const isServed = answer !== undefined && !(answer.type === 'failed' && isOverload(answer.failure))
+    const isServed =
+      answer !== undefined && !(answer.type === 'failed' && isOverload(answer.failure))
     this.#window.record({ peer, tookMs, isRefused: !isServed })
   }
 
@@ -441,7 +451,9 @@ export class Background {
     const uncounted = trees.ready ? 0 : 1
     // In the overlay, a home that is down may be gone for good. Its copies go to the next nodes instead.
     const hints = isVisitor() ? 0 : this.handoff.hints.size
-    return this.#leftovers.count + uncounted + hints + replica.writing + inFlight() + throttle.running
+    return (
+      this.#leftovers.count + uncounted + hints + replica.writing + inFlight() + throttle.running
+    )
   }
 
   // ── time ──

@@ -9,7 +9,8 @@ export const REPLICATION_COUNTS = {
   handedOver: 'requests handed to other nodes to coordinate',
   getsSeconded:
     'gets that a coordinator answered from its own copy, checked against the copy of a second home',
-  getsRepeated: 'checked gets that were repeated, because the second home had newer versions or was late',
+  getsRepeated:
+    'checked gets that were repeated, because the second home had newer versions or was late',
   movedOnSilence:
     'requests that moved to the next coordinator because one was lost or silent. If it keeps growing, some node is slow or was lost',
   movedOnRefusal:
@@ -53,7 +54,8 @@ export const REPLICATION_COUNTS = {
     'times that a kept copy could not be read, or did not arrive. `halley hints` names the home: look at its disk',
 
   // Copies besides the homes (leases/).
-  leasesAsked: 'times that this node asked another one to keep a copy of an object that it is not a home of',
+  leasesAsked:
+    'times that this node asked another one to keep a copy of an object that it is not a home of',
   leasesGranted:
     'copies that this node was asked to keep, for the first time or again, and keeps for a while',
   leasesRefused: 'copies that this node was asked to keep and did not, for lack of room',
@@ -93,7 +95,8 @@ export const REPLICATION_COUNTS = {
     'records and puts of owned keys with an entry that is too large, or that the key has no room for',
 
   // Background work (throttle.ts, repair/).
-  busyBackground: 'background RPCs of other nodes that were refused with BUSY because too many waited',
+  busyBackground:
+    'background RPCs of other nodes that were refused with BUSY because too many waited',
   exchanges: 'exchanges begun with other homes',
   sumsCompared: 'sums of regions sent to other homes to be compared',
   keysCompared: 'keys with digests that other homes listed',
@@ -103,7 +106,8 @@ export const REPLICATION_COUNTS = {
     'copies read from or sent to other homes because they differed. After a failure that is expected; without one, look at `storesRefused` of the other homes',
   transfersFailed: 'copies that could not be read from or sent to other homes',
   leftoversDropped: 'copies dropped because this node is no longer a home of their keys',
-  reclaimed: 'copies dropped because their objects were deleted or expired longer ago than the grace time',
+  reclaimed:
+    'copies dropped because their objects were deleted or expired longer ago than the grace time',
   copiesShrunk: 'copies whose expired values were replaced by tombstones, which freed their room',
   localsDropped:
     'copies whose `local` was emptied, because other nodes showed that this disk had gone back in time',
@@ -117,7 +121,8 @@ export const REPLICATION_COUNTS = {
 
   // Background events of objects (duties/).
   merges: 'merges begun because concurrent versions met in a copy here, without any request',
-  mergesLeft: 'keys whose versions met and were left to the next get, because too many waited to be merged',
+  mergesLeft:
+    'keys whose versions met and were left to the next get, because too many waited to be merged',
   ticksBegun: 'onTimer events begun here because a timer was due',
   ticksPutOff:
     'onTimer events tried again later: the object could not be read or written, or its handler could not run'

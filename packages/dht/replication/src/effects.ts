@@ -61,7 +61,11 @@ export type ReplicationEffect =
       readonly from: string | undefined
       readonly failure: Failure
     }
-  | { readonly type: 'operator.repaired'; readonly id: number; readonly report: KeyRepair | AllRepair }
+  | {
+      readonly type: 'operator.repaired'
+      readonly id: number
+      readonly report: KeyRepair | AllRepair
+    }
   | { readonly type: 'operator.counted'; readonly id: number; readonly count: CopyCount }
   | { readonly type: 'operator.collected'; readonly id: number; readonly page: Collected }
   /** An assertion has failed, which is always a bug. No input from a client or a peer may cause it. */

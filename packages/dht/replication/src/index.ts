@@ -8,7 +8,12 @@ export type { HintsState } from './hints/handoff.ts'
 export type { ExtraCopies, LeaseAnswer } from './leases/extra-copies.ts'
 export { REPLICATION_DEFAULTS, type ReplicationOptions } from './options.ts'
 export type { Verdict } from './owned/verifier.ts'
-export { isAmongFirst, type PreferenceList, type Standings, TRUSTED_MEMBERS } from './preference-lists.ts'
+export {
+  isAmongFirst,
+  type PreferenceList,
+  type Standings,
+  TRUSTED_MEMBERS
+} from './preference-lists.ts'
 export type { CopyCount } from './repair/copy-count.ts'
 export { describeWait, type MissingHomes } from './repair/missing-homes.ts'
 export { LEFT_NOTICE } from './repair/outages.ts'

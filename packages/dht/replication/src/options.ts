@@ -1,6 +1,12 @@
 // The options of replication, with their defaults. N is the number of an object's replicas (homes), and R and W are how many of them a read
 // and a write wait for.
-import { DEFAULT_QUORUM, type PeerRules, STAND_IN_MS, TUNING_OPTIONS, VECTOR_KEEP } from '@halley/model'
+import {
+  DEFAULT_QUORUM,
+  type PeerRules,
+  STAND_IN_MS,
+  TUNING_OPTIONS,
+  VECTOR_KEEP
+} from '@halley/model'
 
 const DEFAULTS = {
   // ── requests (coordinate/) ──

@@ -48,7 +48,12 @@ import { OwnedCopies } from './owned/copies.ts'
 import { OwnedRequests } from './owned/requests.ts'
 import { EntryVerifier, type EntryVerifierInit, type Verdict } from './owned/verifier.ts'
 import type { Parts } from './parts.ts'
-import { type PreferenceList, PreferenceLists, type Standings, TRUSTED_MEMBERS } from './preference-lists.ts'
+import {
+  type PreferenceList,
+  PreferenceLists,
+  type Standings,
+  TRUSTED_MEMBERS
+} from './preference-lists.ts'
 import type { Copy, Damage } from './replica/copy.ts'
 import { createIsPurgeable } from './replica/grace.ts'
 import { Replica } from './replica/replica.ts'
@@ -239,7 +244,9 @@ export class Replication {
       ...parts,
       handoff: this.#background.handoff,
       outsiderOf: (n: number, key: Key) => this.#background.outsiderOf(n, key),
-      remote: new RemoteCopies(rpcs, owned, (until) => Math.min(until, now() + options.replicaTimeoutMs))
+      remote: new RemoteCopies(rpcs, owned, (until) =>
+        Math.min(until, now() + options.replicaTimeoutMs)
+      )
     }
     this.#sharedReads = new SharedReads(emit)
     this.#reads = new Reads({
@@ -369,7 +376,11 @@ export class Replication {
   /** The answers of a node are delayed through no fault of its own. Its RPCs are extended, for as long as a request may take. */
   delayed(node: NodeId, now: Millis): void {
     this.#now = now
-    this.shared.rpcs.postpone(node, now + this.#options.replicaTimeoutMs, this.#options.requestTimeoutMs)
+    this.shared.rpcs.postpone(
+      node,
+      now + this.#options.replicaTimeoutMs,
+      this.#options.requestTimeoutMs
+    )
   }
 
   /** A node is up, or up again. */

@@ -185,7 +185,10 @@ const QUEUE_PLACES = 2_048
 const LARGE_RPC_PLACES = 64
 const BYTES_PER_PLACE = 4_096
 
-const QUEUE_FULL: Failure = { code: 'BUSY', message: 'too many background RPCs are already waiting' }
+const QUEUE_FULL: Failure = {
+  code: 'BUSY',
+  message: 'too many background RPCs are already waiting'
+}
 
 export interface BackgroundQueueInit extends Omit<ThrottleInit, 'free' | 'window'> {
   readonly counts: ReplicationCounts
@@ -208,7 +211,8 @@ export interface BackgroundQueueInit extends Omit<ThrottleInit, 'free' | 'window
 export class BackgroundQueue {
   readonly #init: BackgroundQueueInit
   readonly #throttle: Throttle
-  readonly #queue: { readonly from: NodeId; readonly message: Message; readonly bytes: number }[] = []
+  readonly #queue: { readonly from: NodeId; readonly message: Message; readonly bytes: number }[] =
+    []
   #places = 0
   /** For each RPC being served, what frees its place in the throttle. One that arrived twice has two places. */
   readonly #served = new Map<string, (() => void)[]>()

@@ -47,7 +47,10 @@ it('a write by a node whose clock is ahead does not make the other entries of th
 
 it('a node whose clock is ahead keeps a fresh tombstone of a key of which it has nothing', () => {
   const { siblings, ...rest } = record('{b1} b1=†')
-  const deleted = { ...rest, siblings: siblings.map((sibling) => ({ ...sibling, writtenAt: NOW - 1_000 })) }
+  const deleted = {
+    ...rest,
+    siblings: siblings.map((sibling) => ({ ...sibling, writtenAt: NOW - 1_000 }))
+  }
   const message = { type: 'write', id: 1, key: 'k', record: deleted } as const
   const [kept] = stores(record('{} '), (core) => core.receive('B', message, 0))
   assert.equal(kept && show(kept), '{b1} b1=†')

@@ -20,7 +20,10 @@ import { Homes } from './homes.ts'
 
 function collectAll(homes: Homes): Collected[] {
   const pages: Collected[] = []
-  for (let more: Pick<Collected, 'ns' | 'more'> | undefined = { ns: [1, 2, 3] }; more !== undefined;) {
+  for (
+    let more: Pick<Collected, 'ns' | 'more'> | undefined = { ns: [1, 2, 3] };
+    more !== undefined;
+  ) {
     const { ns, more: after } = more
     const wanted = { nodes: ['B', 'C'], ns, ...(after === undefined ? {} : { after }) }
     homes.core('A').background(homes.now).take({ type: 'operator.collect', id: 1, wanted })
@@ -34,7 +37,10 @@ function collectAll(homes: Homes): Collected[] {
 }
 
 function reads({ traffic }: Homes) {
-  return { alone: traffic.get('read')?.messages ?? 0, batches: traffic.get('read-many')?.messages ?? 0 }
+  return {
+    alone: traffic.get('read')?.messages ?? 0,
+    batches: traffic.get('read-many')?.messages ?? 0
+  }
 }
 
 /** Nodes of which B and C have `count` objects, each with a text of that length. */
@@ -149,7 +155,10 @@ it('collect: the pages have each key once, however the nodes share them', () => 
   homes.start()
   const pages = collectAll(homes)
   assert.ok(pages.length > 3)
-  assert.deepEqual(pages.flatMap(({ objects }) => objects.map(({ key }) => key)).sort(), keys.sort())
+  assert.deepEqual(
+    pages.flatMap(({ objects }) => objects.map(({ key }) => key)).sort(),
+    keys.sort()
+  )
 })
 
 it('collect: a page has no more than the largest record, also if many are read at once', () => {
@@ -203,6 +212,8 @@ it('collect: a list that is out of order is not paged by, and its node is named'
     ask: (_, answered) => answered({ keys, more: 'b' })
   }
   const pages: Collected[] = []
-  collect({ self: 'A', listings } as BackgroundParts, { nodes: [], ns: [3] }, (page) => pages.push(page))
+  collect({ self: 'A', listings } as BackgroundParts, { nodes: [], ns: [3] }, (page) =>
+    pages.push(page)
+  )
   assert.deepEqual(pages, [{ objects: [], unread: [], silent: ['A'], ns: [] }])
 })

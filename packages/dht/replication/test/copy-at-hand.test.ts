@@ -22,7 +22,8 @@ function effectsOfRead(
     options: REPLICATION_DEFAULTS,
     wall: () => NOW,
     loadAtOnce: () => atHand && { record: atHand, local: null },
-    emit: (effect) => effects.push(effect.type === 'message.send' ? effect.message.type : effect.type)
+    emit: (effect) =>
+      effects.push(effect.type === 'message.send' ? effect.message.type : effect.type)
   })
   if (isWritten) core.receive('B', { type: 'write', id: 2, key: 'k', record: STORED }, 0)
   core.receive('B', { type: 'read', id: 1, key: 'k', ...(isBackground && { background: true }) }, 0)

@@ -13,14 +13,18 @@ function homesWith(...counts: readonly number[]): Homes {
   const names = 'ABCDE'.slice(0, counts.length)
   const homes = new Homes(names, OPTIONS)
   for (const [at, count] of counts.entries())
-    for (let key = 0; key < count; key++) homes.hold(names[at] as string, `key${key}`, record('{a1} a1=x'))
+    for (let key = 0; key < count; key++)
+      homes.hold(names[at] as string, `key${key}`, record('{a1} a1=x'))
   homes.start()
   homes.pass(1_000)
   return homes
 }
 
 function countAt(homes: Homes, before?: CopyCount): CopyCount {
-  homes.core('A').background(homes.now).take({ type: 'operator.count', id: 1, before: before?.cells })
+  homes
+    .core('A')
+    .background(homes.now)
+    .take({ type: 'operator.count', id: 1, before: before?.cells })
   homes.pass(6_000)
   return homes.counted.at(-1) as CopyCount
 }
@@ -104,7 +108,10 @@ it('count: a busy object hides no stale or missing copy in its cell', () => {
 })
 
 it('count: a copy of a busy object that no longer follows is missing', () => {
-  assert.deepEqual(countWhileBusy((homes) => homes.hold('C', 'key0', record('{a1} a1=x'))).short, [1])
+  assert.deepEqual(
+    countWhileBusy((homes) => homes.hold('C', 'key0', record('{a1} a1=x'))).short,
+    [1]
+  )
 })
 
 it('count: a home that lists nothing, or lists for ever, is not taken for complete', () => {

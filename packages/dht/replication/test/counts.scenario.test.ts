@@ -209,7 +209,12 @@ describe('the hints that operators see', () => {
       emit: ({ type }) => emitted.push(type)
     })
     const { hintsAtMost: copies, hintsOfOneHomeAtMost: copiesOfOneHome } = options
-    assert.deepEqual(core.hints, { copies: 0, homes: 0, allowed: { copies, copiesOfOneHome }, kept: [] })
+    assert.deepEqual(core.hints, {
+      copies: 0,
+      homes: 0,
+      allowed: { copies, copiesOfOneHome },
+      kept: []
+    })
     core.down('B', 0)
     core.hinted('B', 'k', 1_000)
     core.hinted('C', 'k', 3_000)

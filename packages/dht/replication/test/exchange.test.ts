@@ -112,7 +112,11 @@ describe('an exchange', () => {
 
   /** How long B takes for 2,000 copies, one at a time, while a request begins every half second at each of `serving`. */
   function fillingMs(serving: string, waitMs = 0): number {
-    const homes = new Homes('AB', { quorum: { n: 2, r: 1, w: 1 }, transfersAtOnce: 1, isRepairCapped: true })
+    const homes = new Homes('AB', {
+      quorum: { n: 2, r: 1, w: 1 },
+      transfersAtOnce: 1,
+      isRepairCapped: true
+    })
     for (let at = 0; at < 2_000; at++) homes.hold('A', `key ${at}`, record('{a1} a1=x'))
     homes.readMs = 2
     homes.start((name) => everything(name === 'B' ? ['A', 'B'] : ['A']))
@@ -149,7 +153,10 @@ describe('exchanges with hostile peers', () => {
     const first = questionsOf(homes)
     homes.pass(20 * MINUTE)
     const later = questionsOf(homes) - first
-    assert.ok(later < first, `${first} questions in the first ten minutes, ${later} in the next twenty`)
+    assert.ok(
+      later < first,
+      `${first} questions in the first ten minutes, ${later} in the next twenty`
+    )
   })
 
   it('a peer that lists keys without end is given up after a limited number of pages', () => {
@@ -176,7 +183,9 @@ describe('exchanges with hostile peers', () => {
     ] as const) {
       const homes = filled(50, 3)
       homes.bend = (from, message) =>
-        from === 'B' && message.type === 'sums' ? ({ ...answer, id: message.id } as Message) : message
+        from === 'B' && message.type === 'sums'
+          ? ({ ...answer, id: message.id } as Message)
+          : message
       homes.start()
       homes.pass(3 * MINUTE)
       homes.bend = (_, message) => message

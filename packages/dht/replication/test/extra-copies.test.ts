@@ -62,7 +62,8 @@ describe('leased copies', () => {
   it('survive when the homes lose the object, and bring it back', () => {
     const homes = begun()
     give(homes, 'E')
-    for (const home of 'BCD') homes.disk(home).write({ key: KEY, hints: [], unhints: [], forgotten: true })
+    for (const home of 'BCD')
+      homes.disk(home).write({ key: KEY, hints: [], unhints: [], forgotten: true })
     homes.pass(60 * MINUTE)
     for (const home of 'BCD') assert.equal(show(homes.held(home, KEY)), '{a1} a1=x', home)
     assert.deepEqual(homes.keys('E'), [])
@@ -85,11 +86,18 @@ describe('leased copies', () => {
       .core('B')
       .write(
         1,
-        { key: KEY, base: homes.held('B', KEY), edits: [deletion(homes.now)], at: homes.now, quorum: NRW },
+        {
+          key: KEY,
+          base: homes.held('B', KEY),
+          edits: [deletion(homes.now)],
+          at: homes.now,
+          quorum: NRW
+        },
         homes.now
       )
     homes.pass(1_000)
-    for (const node of 'EF') assert.equal(homes.held(node, KEY).siblings[0]?.kind, 'tombstone', node)
+    for (const node of 'EF')
+      assert.equal(homes.held(node, KEY).siblings[0]?.kind, 'tombstone', node)
     assert.deepEqual(homes.core('B').copies(homes.now).holders(KEY), [])
     homes.pass(5 * MINUTE)
     for (const node of 'EF') assert.deepEqual(homes.keys(node), [], node)
@@ -98,12 +106,19 @@ describe('leased copies', () => {
   it('never undo a deletion that they have missed', () => {
     const homes = begun({ leaseMs: 10 * MINUTE })
     give(homes, 'E')
-    homes.bend = (_, message) => (message.type === 'write' && message.background ? undefined : message)
+    homes.bend = (_, message) =>
+      message.type === 'write' && message.background ? undefined : message
     homes
       .core('B')
       .write(
         1,
-        { key: KEY, base: homes.held('B', KEY), edits: [deletion(homes.now)], at: homes.now, quorum: NRW },
+        {
+          key: KEY,
+          base: homes.held('B', KEY),
+          edits: [deletion(homes.now)],
+          at: homes.now,
+          quorum: NRW
+        },
         homes.now
       )
     homes.pass(MINUTE)
@@ -111,7 +126,8 @@ describe('leased copies', () => {
     homes.bend = (_, message) => message
     homes.pass(60 * MINUTE)
     assert.deepEqual(homes.keys('E'), [])
-    for (const home of 'BCD') assert.equal(homes.held(home, KEY).siblings[0]?.kind, 'tombstone', home)
+    for (const home of 'BCD')
+      assert.equal(homes.held(home, KEY).siblings[0]?.kind, 'tombstone', home)
   })
 
   it('count as gone while they are being forgotten', () => {
@@ -195,7 +211,8 @@ function begun(options: HomesOptions = {}, ofE = '{} '): Homes {
 
 /** One range, whose homes these are. */
 function placed(names: string): (self: NodeId) => Ranges {
-  return (self) => (names.includes(self) ? everything([...names]) : { complete: true, of: () => [] })
+  return (self) =>
+    names.includes(self) ? everything([...names]) : { complete: true, of: () => [] }
 }
 
 /** B's object gives copies to these nodes, in an event that changes nothing. */

@@ -21,7 +21,8 @@ function holding(
   copyOf = (_at: number) => SMALL
 ): Homes {
   const homes = new Homes(names, options)
-  for (const name of holders) for (let at = 0; at < KEYS; at++) homes.hold(name, `key ${at}`, copyOf(at))
+  for (const name of holders)
+    for (let at = 0; at < KEYS; at++) homes.hold(name, `key ${at}`, copyOf(at))
   return homes
 }
 
@@ -101,7 +102,8 @@ describe('a home that lacks many copies', () => {
     homes.start(onlyB)
     let fewest = Number.POSITIVE_INFINITY
     homes.pass(2 * SECOND, () => {
-      if (answers >= 500) fewest = Math.min(fewest, homes.core('B').background(homes.now).state.inFlight)
+      if (answers >= 500)
+        fewest = Math.min(fewest, homes.core('B').background(homes.now).state.inFlight)
       return answers > 1_000
     })
     assert.ok(fewest < 100, `at least ${fewest} copies stayed in flight`)
@@ -165,7 +167,8 @@ describe('a home that lacks many copies', () => {
   it('fetches those that a former home has asked about, but never sends', () => {
     const homes = holding('AB', 'A', TWO)
     homes.start(onlyB)
-    for (let id = 0; id < KEYS; id++) homes.forge('A', 'B', { type: 'versions', id, n: 2, key: `key ${id}` })
+    for (let id = 0; id < KEYS; id++)
+      homes.forge('A', 'B', { type: 'versions', id, n: 2, key: `key ${id}` })
     fill(homes, 'B', 2 * SECOND)
   })
 })
@@ -223,7 +226,8 @@ describe('large values', () => {
     const inFlight = new Set<number>()
     const most = { large: 0, all: 0 }
     homes.bend = (_, message) => {
-      if (message.type === 'read' && Number(message.key.slice(4)) % 10 === 0) inFlight.add(message.id)
+      if (message.type === 'read' && Number(message.key.slice(4)) % 10 === 0)
+        inFlight.add(message.id)
       if (message.type === 'record') inFlight.delete(message.id)
       most.large = Math.max(most.large, inFlight.size)
       most.all = Math.max(most.all, homes.core('B').background(homes.now).state.inFlight)
@@ -241,7 +245,10 @@ describe('large values', () => {
     homes.bend = (_, message) => {
       if (message.type !== 'versions' || Number(message.key.slice(4)) % 10 > 0) return message
       begun.add(message.key)
-      most = Math.max(most, [...begun].filter((key) => homes.held('A', key).siblings.length > 0).length)
+      most = Math.max(
+        most,
+        [...begun].filter((key) => homes.held('A', key).siblings.length > 0).length
+      )
       return message
     }
     homes.pass(20 * SECOND)

@@ -15,7 +15,10 @@ import * as fc from 'fast-check'
 import { HashTree, partsOf, type Sum, sameSum } from '../src/replica/hash-tree.ts'
 
 const half = fc.integer({ min: 0, max: 2 ** 32 - 1 })
-const bits64 = fc.record({ high: fc.oneof(half, fc.constantFrom(0, 2 ** 32 - 1, 0x12345678)), low: half })
+const bits64 = fc.record({
+  high: fc.oneof(half, fc.constantFrom(0, 2 ** 32 - 1, 0x12345678)),
+  low: half
+})
 const records = fc.array(fc.record({ position: bits64, digest: bits64 }), { maxLength: 60 })
 const region = fc
   .tuple(fc.integer({ min: 0, max: REGION_BITS }), half)

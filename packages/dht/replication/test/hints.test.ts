@@ -16,7 +16,8 @@ function next(hints: Hints, home = 'C'): Delivery {
   return delivery
 }
 
-const keys = (deliveries: readonly { key: string }[]): string => deliveries.map(({ key }) => key).join(' ')
+const keys = (deliveries: readonly { key: string }[]): string =>
+  deliveries.map(({ key }) => key).join(' ')
 
 describe('hints', () => {
   it('a key counts once for each home, however often a copy is kept', () => {
@@ -189,7 +190,10 @@ it('hints: no hint is dropped before its copy was delivered, and the size is alw
         }
         assert.equal(hints.size, kept.size)
         for (const to of 'CD')
-          assert.ok([...sent.keys()].filter((name) => name.startsWith(to)).length <= 2, 'a few at once')
+          assert.ok(
+            [...sent.keys()].filter((name) => name.startsWith(to)).length <= 2,
+            'a few at once'
+          )
       }
     }),
     { seed: 91, numRuns: 300 }

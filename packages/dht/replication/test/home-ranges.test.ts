@@ -1,7 +1,14 @@
 // Of which keys a node counts itself a home. The ranges are compared with brute force, for random nodes and keys.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type Bits64, EVERYWHERE, inRegion, type Neighbour, type Range, regionOf } from '@halley/model'
+import {
+  type Bits64,
+  EVERYWHERE,
+  inRegion,
+  type Neighbour,
+  type Range,
+  regionOf
+} from '@halley/model'
 import * as fc from 'fast-check'
 import { gapsBetween, HomeRanges, XorRanges } from '../src/repair/home-ranges.ts'
 
@@ -96,9 +103,14 @@ function rangesAt(ranges: readonly Range[], key: Bits64): Range[] {
 }
 
 // Spread evenly, as hashes are.
-const word = fc.integer({ min: 0, max: 2 ** 32 - 1 }).map((drawn) => Math.imul(drawn, 0x9e3779b1) >>> 0)
+const word = fc
+  .integer({ min: 0, max: 2 ** 32 - 1 })
+  .map((drawn) => Math.imul(drawn, 0x9e3779b1) >>> 0)
 // Nodes that share many bits, too.
-const clustered = fc.tuple(fc.constantFrom(0, 0xde000000, 0xff000000), fc.integer({ min: 0, max: 0xffffff }))
+const clustered = fc.tuple(
+  fc.constantFrom(0, 0xde000000, 0xff000000),
+  fc.integer({ min: 0, max: 0xffffff })
+)
 const words = fc.uniqueArray(
   fc.oneof(
     word,
@@ -123,8 +135,14 @@ describe('xor ranges', () => {
           const list = all.toSorted((a, b) => ((a.at ^ high) >>> 0) - ((b.at ^ high) >>> 0))
           const elsewhere = list.findIndex(({ machine }) => machine !== list[0]?.machine)
           const outsider = elsewhere >= 3 ? list[elsewhere]?.id : undefined
-          const homes = [...list.slice(0, 3).map(({ id }) => id), ...(outsider ? [outsider] : [])].sort()
-          const found = rangesAt(ranges, { high, low: 0 }).map((range) => [range.homes, range.outsider])
+          const homes = [
+            ...list.slice(0, 3).map(({ id }) => id),
+            ...(outsider ? [outsider] : [])
+          ].sort()
+          const found = rangesAt(ranges, { high, low: 0 }).map((range) => [
+            range.homes,
+            range.outsider
+          ])
           assert.deepEqual(found, homes.includes(self) ? [[homes, outsider]] : [])
         }
       }),
@@ -143,7 +161,9 @@ describe('xor ranges', () => {
           const self = all[0] as Neighbour
           const ranges = new XorRanges(self.id, all).of(n)
           for (const high of [...keys, ...nodes]) {
-            const nearest = [...nodes].sort((a, b) => ((a ^ high) >>> 0) - ((b ^ high) >>> 0)).slice(0, n)
+            const nearest = [...nodes]
+              .sort((a, b) => ((a ^ high) >>> 0) - ((b ^ high) >>> 0))
+              .slice(0, n)
             const homes = nearest.map((node) => neighbour(node).id).sort()
             const [range, ...more] = rangesAt(ranges, { high, low: 0 })
             assert.equal(more.length, 0, 'ranges are disjoint')
@@ -168,7 +188,9 @@ describe('xor ranges', () => {
   })
 
   it('lie in the order of their positions', () => {
-    const nodes = Array.from({ length: 30 }, (_, at) => neighbour(Math.imul(at + 1, 0x9e3779b1) >>> 0))
+    const nodes = Array.from({ length: 30 }, (_, at) =>
+      neighbour(Math.imul(at + 1, 0x9e3779b1) >>> 0)
+    )
     const starts = new XorRanges((nodes[3] as Neighbour).id, nodes)
       .of(3)
       .map(({ prefix, bits }) => prefix * 2 ** (32 - bits))
@@ -184,7 +206,9 @@ describe('xor ranges', () => {
   })
 
   it('are few, even among 2,000 nodes', () => {
-    const nodes = Array.from({ length: 2_000 }, (_, at) => neighbour(Math.imul(at + 1, 0x9e3779b1) >>> 0))
+    const nodes = Array.from({ length: 2_000 }, (_, at) =>
+      neighbour(Math.imul(at + 1, 0x9e3779b1) >>> 0)
+    )
     assert.ok(new XorRanges((nodes[77] as Neighbour).id, nodes).of(3).length < 60)
   })
 })
@@ -210,7 +234,9 @@ it('gaps: every position lies in a range or in a gap, never in both', async () =
       const gaps = gapsBetween(ranges)
       for (const high of [...words, ...drawn.map(([, word]) => word)]) {
         const position = { high, low: 0 }
-        const owned = ranges.filter(({ prefix, bits }) => inRegion(regionOf(prefix, bits), position)).length
+        const owned = ranges.filter(({ prefix, bits }) =>
+          inRegion(regionOf(prefix, bits), position)
+        ).length
         const left = gaps.filter((gap) => inRegion(gap, position)).length
         assert.equal(owned + left, 1, `${high.toString(16)}: ${owned} ranges, ${left} gaps`)
       }

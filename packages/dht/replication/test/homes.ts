@@ -83,7 +83,12 @@ export class Homes {
   #boots = 0
 
   constructor(names: string, settings: HomesOptions = {}) {
-    const { bytes = false, standings = TRUSTED_MEMBERS, isClockConfirmed = true, ...options } = settings
+    const {
+      bytes = false,
+      standings = TRUSTED_MEMBERS,
+      isClockConfirmed = true,
+      ...options
+    } = settings
     this.#isClockConfirmed = isClockConfirmed
     this.#standings = standings
     this.#counted = bytes
@@ -163,7 +168,8 @@ export class Homes {
   /** Hands over what arrives by now. */
   #deliver(): void {
     const arrived = this.#wire.findIndex(({ at }) => at > this.now)
-    for (const { deliver } of this.#wire.splice(0, arrived === -1 ? this.#wire.length : arrived)) deliver()
+    for (const { deliver } of this.#wire.splice(0, arrived === -1 ? this.#wire.length : arrived))
+      deliver()
     this.settle()
   }
 
@@ -215,7 +221,11 @@ export class Homes {
     const core = this.core(name)
     const background = core.background(this.now)
     background.rangesChanged(ranges?.(name) ?? everything(this.list), this.now)
-    background.take({ type: 'storage.indexed', entries: this.disk(name).index.entries(), last: true })
+    background.take({
+      type: 'storage.indexed',
+      entries: this.disk(name).index.entries(),
+      last: true
+    })
   }
 
   #up(): NodeId[] {
@@ -320,7 +330,9 @@ export class Disk extends PerfectDisk {
       digest: digestOf(key, record),
       epoch: 0,
       goneAt:
-        endOfLife(record) === undefined ? 0 : Math.max(1, Math.ceil((endOfLife(record) as number) / 1_000)),
+        endOfLife(record) === undefined
+          ? 0
+          : Math.max(1, Math.ceil((endOfLife(record) as number) / 1_000)),
       ...(needsMerge(record, 0) ? { apart: true as const } : {}),
       held: bytesByOwner(record, null)
     }

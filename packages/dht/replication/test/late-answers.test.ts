@@ -22,7 +22,8 @@ function endsOf(type: Message['type'], begin: (homes: Homes) => void, holders = 
 }
 
 test('a late copy completes a read, once', () => {
-  const read = (homes: Homes) => homes.core('A').read(1, 'k', { everyone: false, maybeNew: false }, homes.now)
+  const read = (homes: Homes) =>
+    homes.core('A').read(1, 'k', { everyone: false, maybeNew: false }, homes.now)
   assert.deepEqual(endsOf('same', read), ['reconciled'])
   assert.deepEqual(endsOf('record', read, 'BC'), ['reconciled'])
 })

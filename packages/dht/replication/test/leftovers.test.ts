@@ -8,7 +8,11 @@ import { everything, Homes, type HomesOptions } from './homes.ts'
 
 const MINUTE = 60_000
 const GRACE = 10 * MINUTE
-const OPTIONS: HomesOptions = { quorum: { n: 3, r: 2, w: 2 }, graceMs: GRACE, reclaimEveryMs: MINUTE }
+const OPTIONS: HomesOptions = {
+  quorum: { n: 3, r: 2, w: 2 },
+  graceMs: GRACE,
+  reclaimEveryMs: MINUTE
+}
 const TWO: HomesOptions = { ...OPTIONS, quorum: { n: 2, r: 1, w: 2 } }
 
 describe('leftovers', () => {
@@ -61,7 +65,9 @@ describe('leftovers', () => {
     const homes = withLeftover('{a1} a1=x', ['{a1} a1=x', '{a1} a1=x', '{a1} a1=x'])
     const failure = { code: 'STORAGE_FAILED', message: 'the disk is full' }
     homes.bend = (from, message) =>
-      from === 'B' && message.type === 'stored' ? { type: 'failed', id: message.id, failure } : message
+      from === 'B' && message.type === 'stored'
+        ? { type: 'failed', id: message.id, failure }
+        : message
     homes.core('A').hinted('B', 'k', homes.now)
     homes.pass(5 * MINUTE)
     assert.deepEqual(homes.keys('A'), ['k'])
@@ -118,7 +124,9 @@ describe('leftovers', () => {
     const homes = new Homes('ABCD', OPTIONS)
     homes.list = [...'BCDA']
     homes.start(placed('BCD'))
-    homes.core('A').receive('B', { type: 'write', id: 1, key: 'k', record: record('{b1} b1=y') }, homes.now)
+    homes
+      .core('A')
+      .receive('B', { type: 'write', id: 1, key: 'k', record: record('{b1} b1=y') }, homes.now)
     assert.equal(homes.core('A').vacate(homes.now), 1)
     homes.pass(5 * MINUTE, () => homes.core('A').vacate(homes.now) === 0)
     assert.deepEqual([homes.keys('A'), homes.keys('C')], [[], ['k']])
@@ -129,7 +137,9 @@ describe('leftovers', () => {
     homes.start(placed('BCD'))
     const key = ownedKey(`${'A'.repeat(43)}/name`)
     assert.ok(isOwned(key))
-    homes.core('A').receive('B', { type: 'write', id: 1, key, record: record('{b1} b1=y') }, homes.now)
+    homes
+      .core('A')
+      .receive('B', { type: 'write', id: 1, key, record: record('{b1} b1=y') }, homes.now)
     assert.equal(homes.core('A').vacate(homes.now), 1)
     homes.pass(1_000)
     assert.equal(homes.core('A').vacate(homes.now), 0)
@@ -145,7 +155,9 @@ describe('leftovers', () => {
       return undefined
     }
     homes.core('A').vacate(homes.now)
-    homes.core('A').receive('B', { type: 'write', id: 1, key: 'l', record: record('{b1} b1=y') }, homes.now)
+    homes
+      .core('A')
+      .receive('B', { type: 'write', id: 1, key: 'l', record: record('{b1} b1=y') }, homes.now)
     homes.core('A').receive('B', { type: 'read', id: 2, key: 'k' }, homes.now)
     homes.pass(1_000)
     assert.ok(said.includes('STOPPING') && said.includes('record'), said.join(' '))
@@ -172,7 +184,9 @@ describe('copies that wait for a home', () => {
       homes.bend = (from, message) => {
         if (from === 'D' && message.type === 'stored')
           return { type: 'failed', id: message.id, failure: FULL }
-        return from === 'D' && message.type === 'known' ? { ...message, context: {}, dots: [] } : message
+        return from === 'D' && message.type === 'known'
+          ? { ...message, context: {}, dots: [] }
+          : message
       }
       if (obstacle === 'down') homes.kill('D')
       if (hint === 'with') homes.core('A').hinted('D', 'k', homes.now)
@@ -349,7 +363,8 @@ describe('a node that was away for longer than the grace time', () => {
     homes.hold('B', 'k', record('{a1 b1} b1=†'))
     homes.now = 10 * GRACE
     homes.disk('A').uptime = { since: 1, seenAt: GRACE }
-    for (const home of 'BCD') homes.disk(home).uptime = { since: 1, seenAt: homes.now, heardAt: homes.now }
+    for (const home of 'BCD')
+      homes.disk(home).uptime = { since: 1, seenAt: homes.now, heardAt: homes.now }
     for (const home of 'ABCD') homes.restart(home)
     homes.start(placed('BCD'))
     const said: string[] = []
@@ -375,7 +390,8 @@ describe('a node that was away for longer than the grace time', () => {
     for (const home of 'BC') homes.hold(home, 'k', record('{a1 b1} b1=†'))
     homes.now = 10 * GRACE
     homes.disk('D').uptime = { since: 1, seenAt: GRACE }
-    for (const home of 'BC') homes.disk(home).uptime = { since: 1, seenAt: homes.now, heardAt: homes.now }
+    for (const home of 'BC')
+      homes.disk(home).uptime = { since: 1, seenAt: homes.now, heardAt: homes.now }
     for (const home of 'BCD') homes.restart(home)
     homes.forge('B', 'D', { type: 'read', id: 1, key: 'k' })
     homes.pass(4_000)
@@ -491,7 +507,11 @@ describe('a node that was away for longer than the grace time', () => {
 })
 
 /** A holds something, and the homes B, C and D have these copies. */
-function withLeftover(leftover: string, copies: readonly string[], options: HomesOptions = {}): Homes {
+function withLeftover(
+  leftover: string,
+  copies: readonly string[],
+  options: HomesOptions = {}
+): Homes {
   const homes = new Homes('ABCD', { ...OPTIONS, graceMs: GRACE ** 2, ...options })
   homes.list = [...'BCDA']
   homes.hold('A', 'k', record(leftover))
@@ -515,7 +535,8 @@ function old(copies: readonly string[], since: number, options = OPTIONS): Homes
   copies.forEach((copy, at) => {
     homes.hold(names[at] as string, 'k', record(copy))
   })
-  for (const home of `A${names}`) homes.disk(home).uptime = { since, seenAt: homes.now, heardAt: homes.now }
+  for (const home of `A${names}`)
+    homes.disk(home).uptime = { since, seenAt: homes.now, heardAt: homes.now }
   for (const home of `A${names}`) homes.restart(home)
   homes.start(placed(names))
   return homes
@@ -543,7 +564,10 @@ function returned(
 ): Homes {
   const homes = new Homes('BCD', OPTIONS)
   const held = record(copy)
-  homes.hold('D', 'k', { ...held, siblings: held.siblings.map((sibling) => ({ ...sibling, writtenAt })) })
+  homes.hold('D', 'k', {
+    ...held,
+    siblings: held.siblings.map((sibling) => ({ ...sibling, writtenAt }))
+  })
   homes.hold('C', 'k', record(known))
   homes.now = 10 * GRACE
   homes.disk('D').uptime = { since: 1, seenAt: GRACE }
@@ -554,7 +578,8 @@ function returned(
 }
 
 function placed(names: string): (name: NodeId) => Ranges {
-  return (name) => (names.includes(name) ? everything([...names]) : { complete: true, of: () => [] })
+  return (name) =>
+    names.includes(name) ? everything([...names]) : { complete: true, of: () => [] }
 }
 
 function fresh(now: number) {

@@ -32,7 +32,9 @@ function merging(
       else core.read(++turns, 'k', { everyone: false, maybeNew: false }, now)
     } else if (effect.type === 'reconciled') {
       const { record: base, quorum } = effect.reconciled
-      const edits = needsMerge(base, now) ? [{ supersedes: dotsOf(base), content: united(base) }] : []
+      const edits = needsMerge(base, now)
+        ? [{ supersedes: dotsOf(base), content: united(base) }]
+        : []
       if (edits.length === 0) core.background(now).merges.merged('k', true)
       else core.write(effect.turn, { key: 'k', base, edits, at: now, quorum }, now)
     } else if (effect.type === 'committed') core.background(now).merges.merged('k', true)

@@ -17,7 +17,8 @@ import { LEFT_NOTICE, Outages, type StoredOutages } from '../src/repair/outages.
 
 const DAY = 24 * 3_600_000
 
-const wordOf = (id: string, shift = 0): number => (positionOf('key').high ^ (id.charCodeAt(0) << shift)) >>> 0
+const wordOf = (id: string, shift = 0): number =>
+  (positionOf('key').high ^ (id.charCodeAt(0) << shift)) >>> 0
 
 /** A node among A to G, which are nearest to the key in this order. V has no data folder. */
 class Observer {
@@ -37,7 +38,12 @@ class Observer {
 
   constructor(self: string, up: string, stored?: StoredOutages, shift = 0, isPrivate = false) {
     this.#shift = shift
-    this.options = { quorum: DEFAULT_QUORUM, graceMs: 7 * DAY, outageMs: DAY, isOpenNetwork: !isPrivate }
+    this.options = {
+      quorum: DEFAULT_QUORUM,
+      graceMs: 7 * DAY,
+      outageMs: DAY,
+      isOpenNetwork: !isPrivate
+    }
     const clocks = { now: () => this.#now, wall: () => this.#now }
     this.#tenures = new Tenures({ self, options: { graceMs: DAY }, ...clocks })
     this.outages = new Outages({
@@ -144,7 +150,10 @@ test('after a restart, a node believes a neighbour that was there before, and no
     [60_000, false],
     [0, true]
   ] as const) {
-    const [node, neighbour] = [new Observer('D', 'DEF', stored), new Observer('E', 'EF').sees('DEF', ms)]
+    const [node, neighbour] = [
+      new Observer('D', 'DEF', stored),
+      new Observer('E', 'EF').sees('DEF', ms)
+    ]
     neighbour.outages.receive('D', node.sent[0] as Message)
     node.outages.receive('E', neighbour.sent[0] as Message)
     assert.equal(node.doubts, doubts)
@@ -219,7 +228,11 @@ test('an inherited doubt survives a restart, and ends a day after the outage, or
 test('a node takes no doubt from within its own time as a home, nor a malformed one, nor any number', () => {
   const [old, node] = [spread('A', 'ABC').sees('ABC', DAY), spread('A', 'ABC')]
   old.outages.receive('B', claim())
-  for (const details of [{}, { ageMs: -1, homes: '1 2 3', keys: '0 1048576' }, { ageMs: 1, homes: 'a b c' }])
+  for (const details of [
+    {},
+    { ageMs: -1, homes: '1 2 3', keys: '0 1048576' },
+    { ageMs: 1, homes: 'a b c' }
+  ])
     node.outages.receive('B', notice('doubt', details))
   for (const [homes, keys] of [
     ['1 2 3.5', '0 1048576'],
@@ -235,7 +248,10 @@ test('a node takes no doubt from within its own time as a home, nor a malformed 
 
 test('a cluster that has just joined that of a restarted node gives it no advice, and inherits its doubt', () => {
   const { stored } = spread('G', 'ABCG').outages
-  const [old, young] = [new Observer('G', 'DEFG', stored, 29), spread('D', 'DEF').sees('DEF', 1_800_000)]
+  const [old, young] = [
+    new Observer('G', 'DEFG', stored, 29),
+    spread('D', 'DEF').sees('DEF', 1_800_000)
+  ]
   young.outages.rejoined(true)
   young.sees('DEFG', 0).outages.receive('G', old.sent[0] as Message)
   old.outages.receive('D', young.sent[0] as Message)
@@ -260,7 +276,11 @@ test('the new homes of a deserted region doubt, although the old ones were too f
     false
   )
   assert.equal(node().sees(far).sees(far, DAY).doubts, false)
-  assert.equal(new Observer(far.charAt(9), far, undefined, 24).doubts, false, 'at a node that is no home')
+  assert.equal(
+    new Observer(far.charAt(9), far, undefined, 24).doubts,
+    false,
+    'at a node that is no home'
+  )
   assert.equal(new Observer(near.charAt(0), near, undefined, 24).doubts, false, 'in another region')
   const freed = node().sees(far)
   assert.equal(freed.outages.missing?.count, 3)
@@ -287,7 +307,11 @@ test('a node names the homes that it waits for and the end of the wait, also aft
   assert.deepEqual(outages.missing?.nodes.toSorted(), missing.nodes)
   assert.deepEqual(new Observer('D', 'DE', outages.stored, 29).outages.missingFor('key'), missing)
   const restarted = new Observer('A', 'ABC', new Observer('A', 'ABCDE').outages.stored)
-  assert.deepEqual(restarted.outages.missingFor('key'), { count: 2, nodes: [...'DE'], until: 600_000 })
+  assert.deepEqual(restarted.outages.missingFor('key'), {
+    count: 2,
+    nodes: [...'DE'],
+    until: 600_000
+  })
 })
 
 test('a node reports no missing homes if each key still has one', () => {
@@ -298,7 +322,11 @@ test('with a wait of 0, no outage, restart or claim puts a key in doubt', () => 
   const heir = spread('A', 'A').sees('AB', 0)
   heir.outages.receive('B', claim())
   const { stored } = new Observer('A', 'ABCDE').outages
-  for (const node of [heir, new Observer('D', 'ABCDE').sees('DE'), new Observer('A', 'ABC', stored)]) {
+  for (const node of [
+    heir,
+    new Observer('D', 'ABCDE').sees('DE'),
+    new Observer('A', 'ABC', stored)
+  ]) {
     assert.equal(node.doubts, true)
     node.options.outageMs = 0
     assert.deepEqual([node.doubts, node.outages.missing], [false, undefined])
@@ -313,7 +341,8 @@ test("of a peer's account of missing homes, only numbers and ids are passed on",
 })
 
 test('if the homes share a machine, the node with the additional copy has to be missing too', () => {
-  const node = (): Observer => Object.assign(new Observer('E', 'ABCDE'), { together: 'ABC' }).sees('ABCDE')
+  const node = (): Observer =>
+    Object.assign(new Observer('E', 'ABCDE'), { together: 'ABC' }).sees('ABCDE')
   assert.deepEqual([node().sees('DE').doubts, node().sees('E').doubts], [false, true])
 })
 
@@ -334,7 +363,11 @@ test('only a trusted node can end the wait, by saying that homes are lost or hav
 
 test('a node gives no advice while it is alone, stores nothing, or has doubts from its own restart', () => {
   const { stored } = new Observer('A', 'ABCDE').outages
-  for (const node of [new Observer('A', 'A'), new Observer('A', 'BC'), new Observer('A', 'AB', stored)])
+  for (const node of [
+    new Observer('A', 'A'),
+    new Observer('A', 'BC'),
+    new Observer('A', 'AB', stored)
+  ])
     assert.equal(node.hears('B', notice('ask')).count('tell'), 0)
 })
 
@@ -400,7 +433,8 @@ test('giving up also ends a claim that has yet to be judged', () => {
 
 test('an interrupted view concerns only the keys that miss W homes, and survives another restart', () => {
   const restarted = (node: Observer, up: string) => new Observer('A', up, node.outages.stored)
-  const doubts = (up: string) => restarted(restarted(new Observer('A', 'ABCDE').sees(up, 0), up), up).doubts
+  const doubts = (up: string) =>
+    restarted(restarted(new Observer('A', 'ABCDE').sees(up, 0), up), up).doubts
   assert.deepEqual([doubts('ADE'), doubts('ABE')], [true, false])
 })
 
@@ -424,7 +458,8 @@ test('a node that inherits a doubt still knows the machines of its neighbours', 
 
 test("a burst of doubts is stored after a pause, and uses up its teller's limit only until it expires", () => {
   const node = new Observer('A', 'ABC', undefined, 29, true)
-  for (let at = 0; at < DOUBTS_OF_A_NODE; at++) node.hears('B', claim(`1 2 ${3 + at}`, DAY - MEETING_MS))
+  for (let at = 0; at < DOUBTS_OF_A_NODE; at++)
+    node.hears('B', claim(`1 2 ${3 + at}`, DAY - MEETING_MS))
   assert.equal(node.waits(1_000).stores.at(-1)?.views.length, DOUBTS_OF_A_NODE)
   assert.deepEqual([node.waits(MEETING_MS).doubts, node.hears('B', claim()).doubts], [false, true])
 })
@@ -473,7 +508,11 @@ test('replaced homes are not missed again when another home returns', () => {
 
 test('a notice of an unknown kind changes nothing, and other messages are left to their handlers', () => {
   const node = new Observer('D', 'ABCD', undefined, 0, true).sees('DE')
-  const failure = { code: HOMES_MISSING.code, message: 'unknown', details: { inTouchMs: DAY, homes: '' } }
+  const failure = {
+    code: HOMES_MISSING.code,
+    message: 'unknown',
+    details: { inTouchMs: DAY, homes: '' }
+  }
   const messages: Message[] = [
     { type: 'failed', id: 0, failure },
     { type: 'failed', id: 0, failure: { code: 'BUSY', message: 'lost' } },
@@ -499,7 +538,10 @@ test('a node whose cluster has joined another believes the home that it displace
 })
 
 test('only a neighbour can say that it is new', () => {
-  assert.equal(spread('A', 'ACD').hears('B', notice('new')).sees('ABCD').hears('D', claim()).doubts, false)
+  assert.equal(
+    spread('A', 'ACD').hears('B', notice('new')).sees('ABCD').hears('D', claim()).doubts,
+    false
+  )
 })
 
 test('a span excludes its end, and a union keeps the gaps', () => {

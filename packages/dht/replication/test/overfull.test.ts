@@ -18,7 +18,9 @@ const MANY = 40
 
 /** This many versions of one actor, none of which has seen another. */
 function many(letter: string): ObjectRecord {
-  const siblings = Array.from({ length: MANY }, (_, at) => sibling(`${letter}${at + 1}=${letter}${at}`))
+  const siblings = Array.from({ length: MANY }, (_, at) =>
+    sibling(`${letter}${at + 1}=${letter}${at}`)
+  )
   return { context: { [actor(letter)]: MANY }, siblings }
 }
 
@@ -30,8 +32,17 @@ function resolve(homes: Homes, value: string): number {
     const { record: base, quorum } = effect.reconciled
     shown = base.siblings.length
     const supersedes = base.siblings.map(({ dot }) => dot)
-    const content = { kind: 'value', state: encodeValue(value), born: life('0'), writtenAt: 0 } as const
-    core.write(effect.turn, { key: 'k', base, edits: [{ supersedes, content }], at: 0, quorum }, homes.now)
+    const content = {
+      kind: 'value',
+      state: encodeValue(value),
+      born: life('0'),
+      writtenAt: 0
+    } as const
+    core.write(
+      effect.turn,
+      { key: 'k', base, edits: [{ supersedes, content }], at: 0, quorum },
+      homes.now
+    )
   }
   homes.core('A').read(1, 'k', { everyone: false, maybeNew: false }, homes.now)
   homes.pass(1_000)
@@ -65,6 +76,7 @@ describe('more versions than a record may hold', () => {
     }
     // Those of all three, and the version of each round but the last.
     assert.equal(seen, 3 * MANY + 3)
-    for (const name of 'ABC') assert.match(show(homes.held(name, 'k')), /^\{[^}]*\} \w+="?round 3"?$/)
+    for (const name of 'ABC')
+      assert.match(show(homes.held(name, 'k')), /^\{[^}]*\} \w+="?round 3"?$/)
   })
 })

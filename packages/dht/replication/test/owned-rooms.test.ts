@@ -18,13 +18,24 @@ const OWNER = `${'B'.repeat(42)}A`
 const KEY = ownedKey(`${OWNER}/notes`)
 
 function entryOf(name: string, seq: number, body = '1'): SignedEntry {
-  return { author: OWNER, name, seq, kind: 'value', body, signature: `${String(seq).padEnd(85, 'B')}A` }
+  return {
+    author: OWNER,
+    name,
+    seq,
+    kind: 'value',
+    body,
+    signature: `${String(seq).padEnd(85, 'B')}A`
+  }
 }
 
 /** Joins entries whose signatures all count as valid. */
 function joiner() {
   const counts = { add: () => {} } as unknown as ReplicationCounts
-  const verifier = new EntryVerifier({ isSigned: () => true, counts, emit: assert.fail as () => void })
+  const verifier = new EntryVerifier({
+    isSigned: () => true,
+    counts,
+    emit: assert.fail as () => void
+  })
   return (record: ObjectRecord, entries: SignedEntry[], key = KEY): Joined =>
     verifier.join(key, record, entries).next().value as Joined
 }
@@ -66,7 +77,8 @@ test('the cache of decoded states is bounded by their bytes', () => {
   const join = joiner()
   const first = join(EMPTY_RECORD, [entryOf('a', 1)])
   const fill = (from: number, to: number) => {
-    for (let seq = from; seq < to; seq++) join(EMPTY_RECORD, [entryOf('a', seq, '1'.repeat(60_000))])
+    for (let seq = from; seq < to; seq++)
+      join(EMPTY_RECORD, [entryOf('a', seq, '1'.repeat(60_000))])
   }
   fill(2, 60)
   // A state counts once, however often it is joined.

@@ -17,7 +17,8 @@ function withEnd(text: string, end: object): ObjectRecord {
 
 /** A tombstone that may be purged so long after the start. */
 const deleted = (dueInMs = 0) => withEnd('{a2} a2=†', { writtenAt: START + dueInMs - GRACE })
-const expiring = (inMs: number) => withEnd('{a1} a1=x', { writtenAt: START - 1, expiresAt: START + inMs })
+const expiring = (inMs: number) =>
+  withEnd('{a1} a1=x', { writtenAt: START - 1, expiresAt: START + inMs })
 
 function holding(
   copies: Iterable<readonly [Key, ObjectRecord]>,
@@ -35,7 +36,8 @@ function many(count: number, make: (at: number) => ObjectRecord): [Key, ObjectRe
 }
 
 const sent = (homes: Homes, type: Message['type']): number => homes.traffic.get(type)?.messages ?? 0
-const sizes = (homes: Homes, names = 'ABC'): number[] => [...names].map((name) => homes.keys(name).length)
+const sizes = (homes: Homes, names = 'ABC'): number[] =>
+  [...names].map((name) => homes.keys(name).length)
 
 function missingCopies(homes: Homes): readonly number[] | undefined {
   homes.core('A').background(homes.now).take({ type: 'operator.count', id: 1 })
@@ -64,7 +66,10 @@ describe('the homes purge together', () => {
       assert.deepEqual(missingCopies(homes), [], `minute ${minute}`)
     }
     assert.deepEqual(sizes(homes), [0, 0, 0])
-    assert.deepEqual([sent(homes, 'read'), sent(homes, 'write'), sent(homes, 'versions')], [0, 0, 0])
+    assert.deepEqual(
+      [sent(homes, 'read'), sent(homes, 'write'), sent(homes, 'versions')],
+      [0, 0, 0]
+    )
   })
 
   it('with a few messages for many keys', () => {
@@ -237,7 +242,10 @@ describe('a sweep', () => {
     homes.pass(20 * MINUTE)
     assert.equal(homes.listed, 0)
     homes.pass(25 * MINUTE)
-    assert.deepEqual([show(homes.held('A', 'k')), homes.listed], [`{a1} a1=†@${START + 20 * MINUTE}`, 3])
+    assert.deepEqual(
+      [show(homes.held('A', 'k')), homes.listed],
+      [`{a1} a1=†@${START + 20 * MINUTE}`, 3]
+    )
   })
 
   it('corrects the entries of tombstones that are indexed like expired values, once', () => {
@@ -253,7 +261,10 @@ describe('a sweep', () => {
     homes.start()
     const { replica } = homes.core('A').shared
     const outcomes: string[] = []
-    const writer = { stored: () => outcomes.push('stored'), refused: () => outcomes.push('refused') }
+    const writer = {
+      stored: () => outcomes.push('stored'),
+      refused: () => outcomes.push('refused')
+    }
     replica.write('k', { record: record('{a2} a2=renewed') }, writer)
     replica.write('k', { shrunk: record('{a1} a1=†') }, writer)
     homes.settle()
@@ -292,7 +303,10 @@ describe('a sweep', () => {
         )
       }
       homes.pass(2 * MINUTE)
-      assert.deepEqual([homes.core('A').counts.all().copiesShrunk, homes.keys('A').length], [200, 201])
+      assert.deepEqual(
+        [homes.core('A').counts.all().copiesShrunk, homes.keys('A').length],
+        [200, 201]
+      )
       t.mock.restoreAll()
       homes.pass(20 * MINUTE)
       assert.deepEqual(sizes(homes), [200, 200, 200])
@@ -342,7 +356,11 @@ describe('a sweep', () => {
 
 describe('a node without peers', () => {
   const alone = () => {
-    const homes = new Homes('A', { graceMs: GRACE, quorum: { n: 1, r: 1, w: 1 }, isClockConfirmed: false })
+    const homes = new Homes('A', {
+      graceMs: GRACE,
+      quorum: { n: 1, r: 1, w: 1 },
+      isClockConfirmed: false
+    })
     homes.now = START
     homes.hold('A', 'k', expiring(60 * MINUTE))
     homes.start()

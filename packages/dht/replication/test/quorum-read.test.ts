@@ -54,7 +54,10 @@ function reading({
     quorum: { n, r, w },
     strict,
     isDown,
-    standings: { isNew: (node) => fresh.includes(node), isLatecomer: (node) => fresh.includes(node) },
+    standings: {
+      isNew: (node) => fresh.includes(node),
+      isLatecomer: (node) => fresh.includes(node)
+    },
     leaving: [],
     around: () => [...list, ...beyond],
     everyone,
@@ -94,23 +97,28 @@ describe('quorum read: the nodes that it asks first', () => {
 describe('quorum read: when it ends', () => {
   it('settles at R answers, and is settled when all nodes that were asked have answered', () => {
     const { hear } = reading()
-    assert.deepEqual(hear('B says {a1} a1=x', 'A says {}', 'C says {}'), ['reading', 'settling', 'settled'])
-  })
-
-  it('asks a fallback for a home that is silent', () => {
-    const { hear } = reading()
-    assert.deepEqual(hear('A says {a1} a1=x', 'B is silent', 'C is silent', 'E says {}', 'D says {}'), [
+    assert.deepEqual(hear('B says {a1} a1=x', 'A says {}', 'C says {}'), [
       'reading',
-      'reading, asks D',
-      'reading, asks E',
       'settling',
       'settled'
     ])
   })
 
+  it('asks a fallback for a home that is silent', () => {
+    const { hear } = reading()
+    assert.deepEqual(
+      hear('A says {a1} a1=x', 'B is silent', 'C is silent', 'E says {}', 'D says {}'),
+      ['reading', 'reading, asks D', 'reading, asks E', 'settling', 'settled']
+    )
+  })
+
   it('asks no further node once R have answered', () => {
     const { hear } = reading()
-    assert.deepEqual(hear('A says {a1} a1=x', 'B says {}', 'C is silent'), ['reading', 'settling', 'settled'])
+    assert.deepEqual(hear('A says {a1} a1=x', 'B says {}', 'C is silent'), [
+      'reading',
+      'settling',
+      'settled'
+    ])
   })
 
   it('fails only when no node is left to ask, and says how many answered', () => {
@@ -131,7 +139,11 @@ describe('quorum read: when it ends', () => {
   it('asks no further node after stopAsking', () => {
     const { machine, hear } = reading()
     machine.stopAsking()
-    assert.deepEqual(hear('A is silent', 'B is silent', 'C says {}'), ['reading', 'reading', 'failed'])
+    assert.deepEqual(hear('A is silent', 'B is silent', 'C says {}'), [
+      'reading',
+      'reading',
+      'failed'
+    ])
   })
 
   it('waits for all nodes if the scope says so', () => {
@@ -170,14 +182,10 @@ describe('quorum read: the object seems not to exist', () => {
 
   it('ends only when the former homes have answered, or will not', () => {
     const { hear } = reading({ list: 'ABCDEFGH' })
-    assert.deepEqual(hear('A says {}', 'B says {}', 'C says {}', 'D says {}', 'E is silent', 'F says {}'), [
-      'reading',
-      'reading, asks DE',
-      'reading',
-      'reading',
-      'reading, asks F',
-      'settled'
-    ])
+    assert.deepEqual(
+      hear('A says {}', 'B says {}', 'C says {}', 'D says {}', 'E is silent', 'F says {}'),
+      ['reading', 'reading, asks DE', 'reading', 'reading', 'reading, asks F', 'settled']
+    )
   })
 
   it('asks the former homes at once if the node that reads is a home and knows nothing', () => {
@@ -210,7 +218,12 @@ describe('quorum read: the object seems not to exist', () => {
 
   it('seeks the former homes for a set, and then goes ahead unless a copy is withheld', () => {
     for (const isWithheld of [false, true]) {
-      const { machine, hear } = reading({ list: 'ABCDEFGH', fresh: 'ABCDE', maybeNew: true, replaces: true })
+      const { machine, hear } = reading({
+        list: 'ABCDEFGH',
+        fresh: 'ABCDE',
+        maybeNew: true,
+        replaces: true
+      })
       hear(...[...'ABCDE'].map((node) => `${node} says {}`))
       assert.ok(machine.answers.has('H'))
       for (const node of 'FGH') machine.unanswered(node, isWithheld)
@@ -267,7 +280,10 @@ describe('quorum read: the object seems not to exist', () => {
   it('asks the former homes that newcomers have pushed off the list, and needs R of them', () => {
     const list = 'ABCDEFGHIJKLMNOPQRST'
     const { hear, machine } = reading({ list, fresh: `${list}U`, beyond: 'UVWXY' })
-    assert.equal(hear(...[...list].map((node) => `${node} says {}`))[2], `reading, asks ${list.slice(5)}VWX`)
+    assert.equal(
+      hear(...[...list].map((node) => `${node} says {}`))[2],
+      `reading, asks ${list.slice(5)}VWX`
+    )
     assert.equal(hear('V says {}', 'W is silent', 'X is silent').at(-1), 'failed')
     assert.equal(machine.isUnsure, true)
   })
@@ -304,16 +320,19 @@ describe('quorum read: strict', () => {
   it('asks another home if a record says that a node which it has asked is none', () => {
     const { asks, hear } = reading({ strict: true, narrow: 'CAB' })
     assert.equal(asks, 'CA')
-    assert.deepEqual(hear('C says {a1} a1=x/2.2.1', 'A says {a1} a1=x/2.2.1', 'B says {a1} a1=x/2.2.1'), [
-      'reading, asks B',
-      'reading',
-      'settled'
-    ])
+    assert.deepEqual(
+      hear('C says {a1} a1=x/2.2.1', 'A says {a1} a1=x/2.2.1', 'B says {a1} a1=x/2.2.1'),
+      ['reading, asks B', 'reading', 'settled']
+    )
   })
 
   it('ends with R homes, and merges what a fallback said before', () => {
     const { machine, hear } = reading({ strict: true, down: 'A' })
-    assert.deepEqual(hear('D says {a1} a1=x', 'B says {}', 'C says {}'), ['reading', 'reading', 'settled'])
+    assert.deepEqual(hear('D says {a1} a1=x', 'B says {}', 'C says {}'), [
+      'reading',
+      'reading',
+      'settled'
+    ])
     assert.equal(show(machine.record), '{a1} a1=x')
   })
 })
@@ -321,13 +340,10 @@ describe('quorum read: strict', () => {
 describe('quorum read: the object has an (N, R) of its own', () => {
   it('asks further homes once a record names a larger N', () => {
     const { machine, hear } = reading()
-    assert.deepEqual(hear('A says {a1} a1=x/5.3.3', 'B says {}', 'D says {}', 'C says {}', 'E says {}'), [
-      'reading, asks DE',
-      'reading',
-      'settling',
-      'settling',
-      'settled'
-    ])
+    assert.deepEqual(
+      hear('A says {a1} a1=x/5.3.3', 'B says {}', 'D says {}', 'C says {}', 'E says {}'),
+      ['reading, asks DE', 'reading', 'settling', 'settling', 'settled']
+    )
     assert.deepEqual(machine.quorum, { n: 5, r: 3, w: 3 })
   })
 
@@ -362,7 +378,10 @@ describe('quorum read: the object has an (N, R) of its own', () => {
 
   it('asks a fallback beyond the larger N if a home is silent', () => {
     const { hear } = reading({ list: 'ABCDEFG' })
-    assert.deepEqual(hear('A says {a1} a1=x/5.4.3', 'B is silent'), ['reading, asks DE', 'reading, asks F'])
+    assert.deepEqual(hear('A says {a1} a1=x/5.4.3', 'B is silent'), [
+      'reading, asks DE',
+      'reading, asks F'
+    ])
   })
 })
 
@@ -418,11 +437,10 @@ describe('quorum read: narrow', () => {
       'reading',
       'settled'
     ])
-    assert.deepEqual(reading({ narrow: 'CAB' }).hear('time passes', 'B says {}', 'A says {a1} a1=x'), [
-      'reading, asks B',
-      'reading',
-      'settling'
-    ])
+    assert.deepEqual(
+      reading({ narrow: 'CAB' }).hear('time passes', 'B says {}', 'A says {a1} a1=x'),
+      ['reading, asks B', 'reading', 'settling']
+    )
   })
 
   it('asks no further node after stopAsking', () => {
@@ -454,11 +472,10 @@ describe('quorum read: narrow', () => {
 
   it('asks as many nodes as the object’s own R says, once that is known', () => {
     const { hear } = reading({ narrow: 'CAB' })
-    assert.deepEqual(hear('A says {a1} a1=x/3.3.1', 'C says {a1} a1=x/3.3.1', 'B says {a1} a1=x/3.3.1'), [
-      'reading, asks B',
-      'reading',
-      'settled'
-    ])
+    assert.deepEqual(
+      hear('A says {a1} a1=x/3.3.1', 'C says {a1} a1=x/3.3.1', 'B says {a1} a1=x/3.3.1'),
+      ['reading, asks B', 'reading', 'settled']
+    )
   })
 })
 
@@ -485,7 +502,10 @@ describe('quorum read: homes that refuse copies', () => {
 
   it('does the same if another home is silent', () => {
     const { hear } = reading({ narrow: 'CAB', list: 'ABCDEF' })
-    assert.deepEqual(hear(`C full, ${OLD}`, 'A is silent'), ['reading, asks B', 'reading, asks DEF'])
+    assert.deepEqual(hear(`C full, ${OLD}`, 'A is silent'), [
+      'reading, asks B',
+      'reading, asks DEF'
+    ])
   })
 
   it('finds the copy of a former home in a strict quorum too', () => {

@@ -54,7 +54,9 @@ function writing({
 }
 
 function shown(placings: readonly Recipient[]): string {
-  return placings.map(({ node, hint }) => (hint === undefined ? node : `${node} for ${hint}`)).join(', ')
+  return placings
+    .map(({ node, hint }) => (hint === undefined ? node : `${node} for ${hint}`))
+    .join(', ')
 }
 
 describe('quorum write: all homes on one machine', () => {
@@ -79,7 +81,11 @@ describe('quorum write: who gets a copy', () => {
     ['a fallback for a home that is down', { down: 'B' }, 'D for B, C'],
     ['a fallback for each home that is down', { down: 'BC' }, 'D for B, E for C'],
     ['no fallback that is down', { down: 'BD' }, 'E for B, C'],
-    ['nobody in the place of a home once the fallbacks are used up', { list: 'ABCD', down: 'BC' }, 'D for B'],
+    [
+      'nobody in the place of a home once the fallbacks are used up',
+      { list: 'ABCD', down: 'BC' },
+      'D for B'
+    ],
     ['nobody where the coordinator is the only home', { quorum: '1.1.1' }, ''],
     ['all homes, by a coordinator that is none', { self: 'D' }, 'A, B, C'],
     [
@@ -179,7 +185,11 @@ describe('quorum write: when it ends', () => {
     here()
     assert.equal(machine.phase, 'replicating')
     assert.deepEqual(machine.count, { need: 1, got: 0 })
-    assert.deepEqual(hear('A stored', 'B stored', 'C stored'), ['acknowledged', 'acknowledged', 'done'])
+    assert.deepEqual(hear('A stored', 'B stored', 'C stored'), [
+      'acknowledged',
+      'acknowledged',
+      'done'
+    ])
   })
 
   it('the copy of a coordinator that stands in for a home counts', () => {
@@ -279,7 +289,12 @@ describe('quorum write: homes that the coordinator keeps a copy for, although a 
     ['not the one that it stands in for', { self: 'D', down: 'ABC' }, ['E stored'], ['B']],
     ['none if another home has the write', { down: 'B' }, ['C stored', 'D stored'], []],
     ['none if the write has failed', { down: 'BC', strict: true }, ['D stored', 'E stored'], []],
-    ['none if the homes are too few to prove a deletion', { quorum: '2.1.2', down: 'B' }, ['C stored'], []]
+    [
+      'none if the homes are too few to prove a deletion',
+      { quorum: '2.1.2', down: 'B' },
+      ['C stored'],
+      []
+    ]
   ]
   for (const [what, setting, answers, expected] of table)
     it(what, () => {

@@ -64,7 +64,10 @@ describe('replica: hints', () => {
     replica.write('k', { record: record('{b1} b1=y'), hint: 'C' }, log.writer('w2'))
     replica.write('k', { unhint: 'C' }, log.writer('w3'))
     replica.written(0)
-    assert.deepEqual(log.take(), ['w1 stored {a1} a1=x as [a1]', 'store 1: k {a1 b1} a1=x b1=y hints C'])
+    assert.deepEqual(log.take(), [
+      'w1 stored {a1} a1=x as [a1]',
+      'store 1: k {a1 b1} a1=x b1=y hints C'
+    ])
   })
 
   it('a hint that is still on its way to the disk is not removed', () => {

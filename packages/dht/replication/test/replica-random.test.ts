@@ -11,7 +11,17 @@ import { createReplica } from './replica-set-up.ts'
 import { BROKEN, put } from './words.ts'
 
 const steps = fc.array(
-  fc.constantFrom('write', 'write', 'merge', 'succeed', 'succeed', 'fail', 'load', 'crash', 'late crash'),
+  fc.constantFrom(
+    'write',
+    'write',
+    'merge',
+    'succeed',
+    'succeed',
+    'fail',
+    'load',
+    'crash',
+    'late crash'
+  ),
   {
     maxLength: 60
   }
@@ -82,7 +92,8 @@ function play(steps: readonly string[]): void {
     }
     assert.ok(stores.length <= 1, 'one store at a time')
   }
-  for (const record of acknowledged) assert.ok(includes(disk.record, record), `${show(record)} was lost`)
+  for (const record of acknowledged)
+    assert.ok(includes(disk.record, record), `${show(record)} was lost`)
 }
 
 function after(disk: Copy, { record, local }: Store): Copy {

@@ -15,7 +15,9 @@ export const NOTHING = { record: EMPTY_RECORD, local: null }
 
 /** Trees that count nothing yet, of a node with room for this much. */
 export function createTrees(room: Partial<StorageOptions> = {}): Trees {
-  return new Trees(new StoredBytes({ ...REPLICATION_DEFAULTS, ...room }, new Counts(REPLICATION_COUNTS)))
+  return new Trees(
+    new StoredBytes({ ...REPLICATION_DEFAULTS, ...room }, new Counts(REPLICATION_COUNTS))
+  )
 }
 
 /** A replica on an empty disk, where nothing is ever spent. It writes as `writer`. */

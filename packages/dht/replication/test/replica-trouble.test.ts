@@ -37,7 +37,11 @@ describe('replica: a disk that refuses', () => {
     replica.write('k', { edits: [put('y', 'a1')] }, log.writer('w3'))
     replica.loaded('k', { record: record('{a1} a1=x'), local: null })
     replica.written(2)
-    assert.deepEqual(log.take(), ['load k', 'store 2: k {61 a1} 61=y', 'w3 stored {61 a1} 61=y as [61]'])
+    assert.deepEqual(log.take(), [
+      'load k',
+      'store 2: k {61 a1} 61=y',
+      'w3 stored {61 a1} 61=y as [61]'
+    ])
   })
 
   it('serves a writer that tries again from within the refusal', () => {
@@ -151,7 +155,11 @@ describe('replica: a record that would be too large', () => {
   it('is refused for its bytes, too', () => {
     const huge = { ...sibling('c1=x'), state: new Uint8Array(9_000_000) }
     const { log, replica } = setUp()
-    replica.write('k', { record: { context: { [actor('c')]: 1 }, siblings: [huge] } }, log.writer('w1'))
+    replica.write(
+      'k',
+      { record: { context: { [actor('c')]: 1 }, siblings: [huge] } },
+      log.writer('w1')
+    )
     replica.loaded('k', NOTHING)
     assert.deepEqual(log.take(), ['load k', 'w1 is refused: RECORD_FULL'])
   })

@@ -37,7 +37,11 @@ describe('replica: reading', () => {
     replica.read('k', log.reader('r1'))
     replica.write('k', { edits: [put('x')] }, log.writer('w1'))
     replica.unloaded('k', BROKEN)
-    assert.deepEqual(log.take(), ['load k', 'r1 is refused: STORAGE_FAILED', 'w1 is refused: STORAGE_FAILED'])
+    assert.deepEqual(log.take(), [
+      'load k',
+      'r1 is refused: STORAGE_FAILED',
+      'w1 is refused: STORAGE_FAILED'
+    ])
     replica.read('k', log.reader('r2'))
     assert.deepEqual(log.take(), ['load k'])
   })
@@ -74,7 +78,10 @@ describe('replica: writing', () => {
     replica.write('k', { edits: [put('v', 'a1')] }, log.writer('w4'))
     assert.deepEqual(log.take(), [])
     replica.written(0)
-    assert.deepEqual(log.take(), ['w1 stored {a1} a1=x as [a1]', 'store 1: k {a3 b1} b1=z a2=y a3=v'])
+    assert.deepEqual(log.take(), [
+      'w1 stored {a1} a1=x as [a1]',
+      'store 1: k {a3 b1} b1=z a2=y a3=v'
+    ])
     replica.written(1)
     assert.deepEqual(log.take(), [
       'w2 stored {a3 b1} b1=z a2=y a3=v as [a2]',
@@ -129,7 +136,11 @@ describe('replica: a copy with local', () => {
     for (const state of [null, local('7')]) {
       const { log, replica } = setUp()
       let isTold = false
-      replica.write('k', { edits: [put('x')] }, { ...log.writer('w1'), made: () => (isTold = true) })
+      replica.write(
+        'k',
+        { edits: [put('x')] },
+        { ...log.writer('w1'), made: () => (isTold = true) }
+      )
       replica.loaded('k', { record: record('{b1} b1=y'), local: state })
       assert.equal(isTold, state === null)
     }

@@ -40,7 +40,8 @@ const clocks = fc.array(
   { minLength: NAMES.length, maxLength: NAMES.length }
 )
 
-const names = (dots: readonly Dot[]): string[] => dots.map((dot) => `${dot.actor.slice(0, 6)}:${dot.counter}`)
+const names = (dots: readonly Dot[]): string[] =>
+  dots.map((dot) => `${dot.actor.slice(0, 6)}:${dot.counter}`)
 
 class Database {
   record: ObjectRecord = { context: {}, siblings: [] }
@@ -60,8 +61,15 @@ class Database {
 
   /** @param over which of the versions it supersedes, bit by bit */
   write(over: number): string[] {
-    const supersedes = this.record.siblings.filter((_, bit) => over & (1 << bit)).map(({ dot }) => dot)
-    const content = { kind: 'value', state: encodeValue('x'), born: life('0'), writtenAt: 0 } as const
+    const supersedes = this.record.siblings
+      .filter((_, bit) => over & (1 << bit))
+      .map(({ dot }) => dot)
+    const content = {
+      kind: 'value',
+      state: encodeValue('x'),
+      born: life('0'),
+      writtenAt: 0
+    } as const
     const made = names(this.#revise({ edits: [{ supersedes, content }] }))
     for (const name of made) this.known.add(name)
     for (const name of names(supersedes)) this.superseded.add(name)
@@ -143,7 +151,8 @@ describe('pruned vectors', () => {
         world.meet()
         nothingLost(world)
         const [first, ...others] = world.databases.map(({ record }) => record)
-        for (const other of others) assert.ok(sameRecord(first as ObjectRecord, other), 'they differ')
+        for (const other of others)
+          assert.ok(sameRecord(first as ObjectRecord, other), 'they differ')
       }),
       { seed: 5, numRuns: 1_000 }
     )

@@ -12,7 +12,11 @@ const TIMELESS = { slowMs: 1_000, now: () => 0 }
 function setUp(boot = 0) {
   const sent: string[] = []
   const heard: string[] = []
-  const rpcs = new Rpcs({ boot, ...TIMELESS, send: (to, message) => sent.push(`${to} ${message.id}`) })
+  const rpcs = new Rpcs({
+    boot,
+    ...TIMELESS,
+    send: (to, message) => sent.push(`${to} ${message.id}`)
+  })
   const caller = (name: string, then: () => void = () => {}): RpcCaller => ({
     answered: ({ type }) => {
       heard.push(`${name}: ${type}`)
@@ -110,7 +114,11 @@ describe('rpcs', () => {
     const { rpcs, heard, ask } = setUp()
     ask('B', 'replaceable', 9)
     ask('C', 'elsewhere', 9)
-    const caller = { isIrreplaceable: true, answered: () => {}, unanswered: () => assert.fail('given up') }
+    const caller = {
+      isIrreplaceable: true,
+      answered: () => {},
+      unanswered: () => assert.fail('given up')
+    }
     rpcs.ask('B', 9, (id) => ({ type: 'read', id, key: 'k' }), caller)
     rpcs.silent('B')
     assert.deepEqual([heard, rpcs.size], [['replaceable: nothing'], 2])

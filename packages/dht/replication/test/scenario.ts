@@ -20,7 +20,11 @@ export type Layer = (
 ) => (input: string, next: () => unknown) => unknown
 
 /** Plays the inputs of `scenario` and compares the whole with the trace that results. */
-export function scenario(scenario: string, options: Partial<ReplicationOptions> = {}, layer?: Layer): void {
+export function scenario(
+  scenario: string,
+  options: Partial<ReplicationOptions> = {},
+  layer?: Layer
+): void {
   const expected = scenario
     .split('\n')
     .map((line) => line.trim())
@@ -171,7 +175,8 @@ export function messageOf(type: string, [id, ...rest]: string[]): Message {
     case 'read':
       return { type, ...head, key: rest[0] as string }
     case 'write': {
-      const [, key = '', text = '', hint] = /^(\S+) (.*?)(?: for (\S+))?$/.exec(rest.join(' ')) ?? []
+      const [, key = '', text = '', hint] =
+        /^(\S+) (.*?)(?: for (\S+))?$/.exec(rest.join(' ')) ?? []
       return { type, ...head, key, record: record(text), ...(hint === undefined ? {} : { hint }) }
     }
     case 'record':

@@ -50,7 +50,8 @@ const FORGED: Record<string, ObjectRecord> = {
 
 function started(held: Record<string, ObjectRecord>, options: HomesOptions = {}): Homes {
   const homes = new Homes('ABCDE', { isOpenNetwork: true, limitsCopies: true, ...options })
-  for (const [names, copy] of Object.entries(held)) for (const name of names) homes.hold(name, KEY, copy)
+  for (const [names, copy] of Object.entries(held))
+    for (const name of names) homes.hold(name, KEY, copy)
   // An object with five homes makes all nodes compare their copies.
   for (const name of 'ABCDE')
     homes.hold(name, 'wide', recordOf('{a1} a1=x', { quorum: { n: 5, r: 1, w: 1 } }))
@@ -151,7 +152,10 @@ it('a former home drops its copy when the object has lowered its N', () => {
 })
 
 it('a former home drops a superseded copy that the homes refuse, although they have pruned an entry of it', () => {
-  const homes = started({ ABC: LATER, E: recordOf('{a1 b1} a1=rival', { born: FOREIGN, code: CODE }) })
+  const homes = started({
+    ABC: LATER,
+    E: recordOf('{a1 b1} a1=rival', { born: FOREIGN, code: CODE })
+  })
   homes.pass(3 * MINUTE)
   assertHeld(homes, 'ABC', LATER)
   assert.deepEqual(homes.held('E', KEY).context, {})
@@ -177,7 +181,9 @@ for (const failure of [HOMES_MISSING, { code: 'NOT_A_HOME', message: 'withheld' 
       const homes = started({}, { standings: { ...TRUSTED_MEMBERS, cameAfter } })
       const ends: string[] = []
       homes.bend = (from, message) =>
-        from === liar && message.type === 'record' ? { type: 'failed', id: message.id, failure } : message
+        from === liar && message.type === 'record'
+          ? { type: 'failed', id: message.id, failure }
+          : message
       homes.heard = (_, __, { type }) => void ends.push(type)
       homes.core('A').read(1, KEY, { everyone: false, maybeNew: false }, homes.now)
       homes.pass(50)
@@ -256,7 +262,11 @@ describe('a former holder', () => {
 
   it('loses its power over a guarded object ten minutes after the homes have settled', () => {
     const homes = settled()
-    const deleted = recordOf('{a1 e1} e1=x', { born: OWN, kind: 'tombstone', state: new Uint8Array(0) })
+    const deleted = recordOf('{a1 e1} e1=x', {
+      born: OWN,
+      kind: 'tombstone',
+      state: new Uint8Array(0)
+    })
     for (const late of [LATER, deleted, recordOf('{e1} e1=beside', { born: OWN, code: CODE })])
       for (const home of 'ABC') write(homes, 'E', home, late)
     homes.pass(MINUTE)
@@ -269,7 +279,10 @@ describe('a former holder', () => {
       const known = recordOf('{a1} a1=mine', hasCode ? { code: { ...CODE, handlers: [] } } : {})
       return homes.core('A').background(homes.now).senders.isLate(node, KEY, known)
     }
-    assert.deepEqual([isLate('E', true), isLate('E', false), isLate('D', true)], [true, false, false])
+    assert.deepEqual(
+      [isLate('E', true), isLate('E', false), isLate('D', true)],
+      [true, false, false]
+    )
   })
 
   it('may hand over as a visiting node, unlike one that was never a home, also to a home that lacks the object', () => {
@@ -297,7 +310,10 @@ describe('a former holder', () => {
     const standings = { ...TRUSTED_MEMBERS, isVisitor: (node: NodeId) => node === 'E' }
     const homes = started({}, { standings })
     homes.list = [...'ABCD']
-    assert.deepEqual([decision(homes, 'E', instance), decision(homes, 'E', REAL)], ['refused', 'admitted'])
+    assert.deepEqual(
+      [decision(homes, 'E', instance), decision(homes, 'E', REAL)],
+      ['refused', 'admitted']
+    )
     standings.leaving = ['E']
     assert.equal(decision(homes, 'E', instance), 'admitted')
   })
@@ -411,7 +427,9 @@ it('the next node counts as a replica if a home is full, and can create nothing 
   full.bend = (from, message) =>
     from === 'B' && message.type === 'record' ? { ...message, full: true } : message
   withheld.bend = (from, message) =>
-    from === 'B' && message.type === 'record' ? { type: 'failed', id: message.id, failure } : message
+    from === 'B' && message.type === 'record'
+      ? { type: 'failed', id: message.id, failure }
+      : message
   const siblings = [full, withheld].map((homes) => {
     write(homes, 'D', 'A', SIBLING)
     homes.pass(1_000)
@@ -445,7 +463,9 @@ it('a stranger cannot explain a rival by the absence of a visiting node, or by a
 it('a node that is no home cannot make a guard seem deleted when a home asks about an offer', () => {
   const homes = started({ ABC: REAL })
   homes.bend = (from, message) =>
-    from === 'D' && message.type === 'record' ? { ...message, record: FORGED['a tombstone']! } : message
+    from === 'D' && message.type === 'record'
+      ? { ...message, record: FORGED['a tombstone']! }
+      : message
   write(homes, 'E', 'A', FORGED['a value over it']!)
   homes.pass(1_000)
   assertHeld(homes, 'A', REAL)
@@ -489,7 +509,9 @@ it('a node counts as a replica if enough nodes before it are down or failing', (
   assert.equal(decision(homes, 'E', SIBLING), 'refused')
   const failure = { code: 'BUSY', message: '' }
   homes.bend = (from, message) =>
-    from === 'C' && message.type === 'record' ? { type: 'failed', id: message.id, failure } : message
+    from === 'C' && message.type === 'record'
+      ? { type: 'failed', id: message.id, failure }
+      : message
   assert.equal(decision(homes, 'E', SIBLING), 'admitted')
 })
 

@@ -24,7 +24,8 @@ describe('a write during which the node was paused for weeks', () => {
     const quorum = { n: 1, r: 1, w: 1 }
     core.write(1, { key: 'k', base: EMPTY_RECORD, edits: [put('x')], at: clock.wall, quorum }, 0)
     const storeOf = () => effects.find((effect) => effect.type === 'storage.store')
-    const outcomeOf = () => effects.find(({ type }) => type === 'committed' || type === 'uncommitted')
+    const outcomeOf = () =>
+      effects.find(({ type }) => type === 'committed' || type === 'uncommitted')
     return { clock, core, storeOf, outcomeOf }
   }
 

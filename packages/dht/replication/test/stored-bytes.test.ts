@@ -155,7 +155,8 @@ describe('a write beyond the limits', () => {
 
   it('is one if writes on their way to the disk use up the room', () => {
     const bench = new Bench({ ownerStorageBytes: 2 * HEAD + 100 })
-    for (const key of ['k', 'l', 'm']) bench.begin(key, { edits: [over(EMPTY_RECORD, owned('ann', 50))] })
+    for (const key of ['k', 'l', 'm'])
+      bench.begin(key, { edits: [over(EMPTY_RECORD, owned('ann', 50))] })
     assert.deepEqual(bench.said, ['m STORAGE_EXCEEDED'])
     bench.end()
     assert.equal(bench.of('ann'), 2 * HEAD + 100)
@@ -171,7 +172,10 @@ describe('a write beyond the limits', () => {
 
   it('is none that makes the object smaller, keeps its size or deletes it', () => {
     const bench = new Bench({ ownerStorageBytes: 1 })
-    const record = { context: { [actor('b')]: 1 }, siblings: [{ ...owned('ann', 300), dot: dot('b1') }] }
+    const record = {
+      context: { [actor('b')]: 1 },
+      siblings: [{ ...owned('ann', 300), dot: dot('b1') }]
+    }
     bench.begin('k', { record })
     bench.end()
     assert.equal(bench.put('k', 'ann', 301), 'k STORAGE_EXCEEDED')
@@ -186,7 +190,10 @@ describe('a write beyond the limits', () => {
   it('is none that replaces something larger, even if that arrives with the same write', () => {
     const bench = new Bench({ ownerStorageBytes: HEAD })
     bench.put('l', 'ann', 0)
-    const elsewhere = { context: { [actor('b')]: 1 }, siblings: [{ ...owned('ann', 300), dot: dot('b1') }] }
+    const elsewhere = {
+      context: { [actor('b')]: 1 },
+      siblings: [{ ...owned('ann', 300), dot: dot('b1') }]
+    }
     bench.begin('k', { record: elsewhere, edits: [over(elsewhere, owned('ann', 301))] })
     assert.equal(bench.said.at(-1), 'k STORAGE_EXCEEDED')
     bench.begin('k', { record: elsewhere, edits: [over(elsewhere, owned('ann', 299))] })
@@ -211,7 +218,10 @@ describe('a write beyond the limits', () => {
     const bench = new Bench({ ownerStorageBytes: HEAD + 100 })
     bench.put('k', 'bob', 100)
     const { siblings } = bench.records.get('k') as ObjectRecord
-    bench.begin('k', { edits: [{ supersedes: [], content: owned('ann', 0) }], local: new Uint8Array(50) })
+    bench.begin('k', {
+      edits: [{ supersedes: [], content: owned('ann', 0) }],
+      local: new Uint8Array(50)
+    })
     bench.end()
     assert.deepEqual([bench.of('ann'), bench.of('bob')], [HEAD + 50, HEAD + 100])
     const supersedes = siblings.map((sibling) => sibling.dot)
@@ -234,7 +244,10 @@ describe('a write beyond the limits', () => {
 
   it('is never a copy that another node wrote, though such copies count', () => {
     const bench = new Bench({ ownerStorageBytes: HEAD + 100 })
-    const record = { context: { [actor('b')]: 1 }, siblings: [{ ...owned('ann', 5_000), dot: dot('b1') }] }
+    const record = {
+      context: { [actor('b')]: 1 },
+      siblings: [{ ...owned('ann', 5_000), dot: dot('b1') }]
+    }
     bench.begin('k', { record })
     bench.end()
     assert.equal(bench.said.at(-1), 'k stored')

@@ -74,7 +74,8 @@ class Node {
       const at = Math.min(this.timers.deadline()?.at ?? Infinity, this.#failing[0]?.at ?? Infinity)
       if (at > end) break
       this.now = Math.max(this.now, at)
-      while (this.#failing[0]?.at === this.now) this.timers.ran(this.#failing.shift()?.key as Key, false)
+      while (this.#failing[0]?.at === this.now)
+        this.timers.ran(this.#failing.shift()?.key as Key, false)
       this.timers.tick(this.now)
     }
     this.now = end
@@ -117,7 +118,9 @@ class Node {
       at++
     )
       if (!this.ranAt.has(`stuck/${at}`)) found.push({ key: `stuck/${at}`, due: this.#from + at })
-    const behind = found.filter((entry) => after === undefined || compareTimerEntries(entry, after) > 0)
+    const behind = found.filter(
+      (entry) => after === undefined || compareTimerEntries(entry, after) > 0
+    )
     this.timers.upcoming(behind.sort(compareTimerEntries).slice(0, max), behind.length < max)
   }
 }

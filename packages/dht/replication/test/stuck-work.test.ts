@@ -100,7 +100,8 @@ describe('copies that a home refuses in an exchange', () => {
   it('hide no others, even if they are more than one exchange transfers', () => {
     const fine = keysLike('fine', 100)
     const homes = differing([...keysLike('stuck', 20_000), ...fine], record('{a1} a1=old'))
-    const left = (): number => fine.filter((key) => show(homes.held('B', key)) !== show(COPY)).length
+    const left = (): number =>
+      fine.filter((key) => show(homes.held('B', key)) !== show(COPY)).length
     for (let passed = 0; passed < 2 * MINUTE && left() > 0; passed += 1_000) homes.pass(1_000)
     assert.equal(left(), 0)
   })

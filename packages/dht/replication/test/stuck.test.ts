@@ -23,7 +23,9 @@ function started() {
   }
   const background = () => homes.core('A').background(homes.now)
   const counts = () =>
-    background().stuck.counts.map(({ kind, count, isPartial }) => `${kind} ${count}${isPartial ? '+' : ''}`)
+    background().stuck.counts.map(
+      ({ kind, count, isPartial }) => `${kind} ${count}${isPartial ? '+' : ''}`
+    )
   return { homes, lines, background, counts }
 }
 
@@ -56,7 +58,12 @@ test('a failing timer is logged once for each cause, and only a tick of its own 
   const { homes, lines, background, counts } = started()
   for (const name of 'ABC') homes.hold(name, 'k', withTimer(0))
   homes.start()
-  for (const code of ['STORAGE_EXCEEDED', 'STORAGE_EXCEEDED', 'BUDGET_EXCEEDED', 'BUDGET_EXCEEDED']) {
+  for (const code of [
+    'STORAGE_EXCEEDED',
+    'STORAGE_EXCEEDED',
+    'BUDGET_EXCEEDED',
+    'BUDGET_EXCEEDED'
+  ]) {
     background().stuck.attempted('k', 'primary', { ...FULL, code }, false)
     background().stuck.attempted('k', 'replica', undefined, true)
     homes.pass(70_000)

@@ -44,7 +44,8 @@ describe('the throttle of background work', () => {
     let workedMs = 0
     while (clock.now < 121_000) {
       const ends: (() => void)[] = []
-      for (let end = throttle.beginCopy(1); end !== undefined; end = throttle.beginCopy(1)) ends.push(end)
+      for (let end = throttle.beginCopy(1); end !== undefined; end = throttle.beginCopy(1))
+        ends.push(end)
       if (ends.length === 0) {
         clock.now = throttle.deadline()?.at as number
         assert.equal(throttle.tick(clock.now - 1), false)
@@ -201,7 +202,8 @@ describe('background RPCs of other nodes', () => {
       // The queue serves one RPC in any case, since the last was long ago.
       ask('C', round)
       said.length = 0
-      for (let id = 0; id < 1_552; id++) queue.arrived('A', { type: 'read', id, key: 'k', background: true })
+      for (let id = 0; id < 1_552; id++)
+        queue.arrived('A', { type: 'read', id, key: 'k', background: true })
       assert.equal(said.length, 0)
       clock.now += 75
       queue.tick(clock.now)

@@ -57,7 +57,10 @@ class Stage {
   hold(key: Key, due: number, on: Timer['on'] = 'primary', versions = '{a1} a1=x!timer'): void {
     const object = record(versions)
     const timers = [{ name: 't', due, on }]
-    this.#copies.set(key, { ...object, siblings: object.siblings.map((sibling) => ({ ...sibling, timers })) })
+    this.#copies.set(key, {
+      ...object,
+      siblings: object.siblings.map((sibling) => ({ ...sibling, timers }))
+    })
     this.#disk.set(key, { key, due })
   }
 

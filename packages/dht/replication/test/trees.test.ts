@@ -28,7 +28,9 @@ class Disk {
 
   /** One more row of the index, or the end of it. */
   scan(): void {
-    const rest = this.#entries().filter((entry) => this.#last === undefined || isAfter(entry, this.#last))
+    const rest = this.#entries().filter(
+      (entry) => this.#last === undefined || isAfter(entry, this.#last)
+    )
     const [next] = rest
     this.trees.restore(next === undefined ? [] : [next], rest.length <= 1)
     this.#last = next ?? this.#last
@@ -64,12 +66,14 @@ it('trees count every copy once, whatever happens while the index is read', asyn
       for (const key of held) disk.rows.set(key, rowOf(key, 1, 7))
       for (const { do: what, key, n, digest } of steps) {
         if (what === 'scan') disk.scan()
-        else if (what === 'begin') disk.begin(key, digest % 5 === 0 ? undefined : rowOf(key, n, digest))
+        else if (what === 'begin')
+          disk.begin(key, digest % 5 === 0 ? undefined : rowOf(key, n, digest))
         else disk.end(key)
       }
       for (const key of KEYS) disk.end(key)
       while (!disk.trees.ready) disk.scan()
-      for (const n of [1, 2]) assert.deepEqual(disk.trees.tree(n).sum(EVERYWHERE), sumOf(disk.rows, n))
+      for (const n of [1, 2])
+        assert.deepEqual(disk.trees.tree(n).sum(EVERYWHERE), sumOf(disk.rows, n))
       const { storage } = disk.trees
       for (const owner of [1, 2]) assert.equal(storage.of(owner), bytesOf(disk.rows, owner))
       assert.equal(storage.total, bytesOf(disk.rows))
@@ -79,7 +83,8 @@ it('trees count every copy once, whatever happens while the index is read', asyn
 })
 
 function rowOf(key: string, n: number, digest: number): IndexRow {
-  const held = digest % 3 === 0 ? [{ owner: 1, bytes: digest }] : [1, 2].map((owner) => ({ owner, bytes: 7 }))
+  const held =
+    digest % 3 === 0 ? [{ owner: 1, bytes: digest }] : [1, 2].map((owner) => ({ owner, bytes: 7 }))
   return { n, position: positionOf(key), digest: { high: digest, low: ~digest >>> 0 }, held }
 }
 
@@ -89,11 +94,15 @@ function isAfter(a: IndexEntry, b: IndexEntry): boolean {
 
 function bytesOf(rows: ReadonlyMap<string, IndexRow>, owner?: number): number {
   const held = [...rows.values()].flatMap((row) => row.held)
-  return held.reduce((sum, one) => sum + (owner === undefined || one.owner === owner ? one.bytes : 0), 0)
+  return held.reduce(
+    (sum, one) => sum + (owner === undefined || one.owner === owner ? one.bytes : 0),
+    0
+  )
 }
 
 function sumOf(rows: ReadonlyMap<string, IndexRow>, n: number): Bits64 & { count: number } {
   const mine = [...rows.values()].filter((row) => row.n === n)
-  const xor = (half: 'high' | 'low'): number => mine.reduce((sum, { digest }) => sum ^ digest[half], 0) >>> 0
+  const xor = (half: 'high' | 'low'): number =>
+    mine.reduce((sum, { digest }) => sum ^ digest[half], 0) >>> 0
   return { high: xor('high'), low: xor('low'), count: mine.length }
 }

@@ -112,8 +112,12 @@ describe('a throttle with a window', () => {
         send() {}
       })
       const { context, siblings } = record('{a1} a1=x')
-      const copy = { context, siblings: siblings.map((one) => ({ ...one, state: new Uint8Array(bytes) })) }
-      for (let id = 0; id < 200; id++) queue.arrived('A', { type: 'write', id, key: 'k', record: copy })
+      const copy = {
+        context,
+        siblings: siblings.map((one) => ({ ...one, state: new Uint8Array(bytes) }))
+      }
+      for (let id = 0; id < 200; id++)
+        queue.arrived('A', { type: 'write', id, key: 'k', record: copy })
       return served
     }
     assert.deepEqual([100, 1024 * KiB].map(servedOf), [194, 2])

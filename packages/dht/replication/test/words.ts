@@ -24,7 +24,8 @@ export const BROKEN: Failure = { code: 'STORAGE_FAILED', message: 'the disk is f
 export function showStore({ key, record, local, hints, unhints }: Store): string {
   const parts = [key]
   if (record !== undefined) parts.push(show(record))
-  if (local !== undefined) parts.push(`local=${local === null ? 'none' : Buffer.from(local).toString()}`)
+  if (local !== undefined)
+    parts.push(`local=${local === null ? 'none' : Buffer.from(local).toString()}`)
   if (hints.length > 0) parts.push(`hints ${hints.join(' ')}`)
   if (unhints.length > 0) parts.push(`unhints ${unhints.join(' ')}`)
   return parts.join(' ')
@@ -51,7 +52,9 @@ export class Log {
   reader(name: string, then: () => void = () => {}): Reader {
     return {
       onCopy: ({ record, local }) => {
-        this.say(`${name} reads ${show(record)}${local === null ? '' : ` local=${Buffer.from(local)}`}`)
+        this.say(
+          `${name} reads ${show(record)}${local === null ? '' : ` local=${Buffer.from(local)}`}`
+        )
         then()
       },
       refused: ({ code }) => {

@@ -23,7 +23,9 @@ export class BackgroundEvents {
     const declined = declines()
     if (declined !== undefined) return this.ended(turn, false, now, declined)
     const request =
-      event.type === 'merge' ? { op: 'merge' as const, key } : { op: 'tick' as const, key, on: event.on }
+      event.type === 'merge'
+        ? { op: 'merge' as const, key }
+        : { op: 'tick' as const, key, on: event.on }
     objects.arrive(turn, request, { id: self }, now)
   }
 
@@ -31,7 +33,8 @@ export class BackgroundEvents {
   select(key: Key, now: Millis): void {
     const { objects, replication, self, declines, nextTurn, isDown } = this.#init
     replication.nodesOf(key, now, (list) => {
-      if (list.find((node) => node === self || !isDown(node)) !== self || declines() !== undefined) return
+      if (list.find((node) => node === self || !isDown(node)) !== self || declines() !== undefined)
+        return
       const turn = nextTurn()
       this.#byTurn.set(turn, { type: 'select' })
       const request = { op: 'select' as const, key, neighbors: list.slice(0, REPLICAS) }

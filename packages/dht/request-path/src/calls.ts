@@ -60,9 +60,11 @@ export class Calls {
   make(effect: CallEffect, now: Millis): void {
     const { key, call } = effect
     const { replication } = this.#init
-    const lookedUp = (list: readonly NodeId[]): void => this.#done(effect, this.#lookedUp(effect, list))
+    const lookedUp = (list: readonly NodeId[]): void =>
+      this.#done(effect, this.#lookedUp(effect, list))
     if (call.type === 'lookup') return replication.nodesOf(call.key, now, lookedUp, true)
-    if (call.key === key) return replication.nodesOf(key, now, (list) => this.#askNodes(effect, list))
+    if (call.key === key)
+      return replication.nodesOf(key, now, (list) => this.#askNodes(effect, list))
     const id = this.#next--
     this.#open.set(id, effect)
     this.#init.origin.start(id, requestOf(effect), this.#callerOf(effect))
@@ -121,10 +123,17 @@ export class Calls {
     const onAnswer = (answer: NodeAnswer): void => {
       answers.set(answer.node, answer)
       if (answers.size < nodes.length) return
-      this.#done(effect, { answers: limitTotalSize(nodes.map((node) => answers.get(node) as NodeAnswer)) })
+      this.#done(effect, {
+        answers: limitTotalSize(nodes.map((node) => answers.get(node) as NodeAnswer))
+      })
     }
     if (nodes.length === 0) this.#done(effect, { answers: [] })
-    const request: ClientRequest = { op: 'get', key, ...defined({ payload: call.payload }), alone: true }
+    const request: ClientRequest = {
+      op: 'get',
+      key,
+      ...defined({ payload: call.payload }),
+      alone: true
+    }
     for (const node of nodes) {
       if (node === this.#init.self) onAnswer({ node, failure: OWN_NODE })
       else if (silent.includes(node)) onAnswer({ node, failure: SILENT })
@@ -153,7 +162,11 @@ function requestOf({ call }: CallEffect): ClientRequest {
   // A handler cannot send code. If there were no object, its put would create a plain value that no handler ever sees. So the put only
   // updates.
   if (type === 'put') return { op: 'put', key, value, update: true }
-  return { op: type === 'delete' ? type : 'get', key, ...(payload === undefined ? {} : { payload }) }
+  return {
+    op: type === 'delete' ? type : 'get',
+    key,
+    ...(payload === undefined ? {} : { payload })
+  }
 }
 
 function answerTo(response: ClientResponse): CallAnswer {
@@ -197,8 +210,14 @@ const NOTHING = encodeValue(null)
 const YES = encodeValue(true)
 const NO = encodeValue(false)
 
-const OWN_NODE: Failure = { code: 'OWN_NODE', message: 'this node runs the handler, which has `local`' }
-const SILENT: Failure = { code: 'TIMEOUT', message: 'the node has not answered lately, and was not asked' }
+const OWN_NODE: Failure = {
+  code: 'OWN_NODE',
+  message: 'this node runs the handler, which has `local`'
+}
+const SILENT: Failure = {
+  code: 'TIMEOUT',
+  message: 'the node has not answered lately, and was not asked'
+}
 const NO_COPY: Failure = { code: 'NOT_FOUND', message: 'the node has no copy of the object' }
 const ANSWERS_TOO_LARGE: Failure = {
   code: 'VALUE_TOO_LARGE',

@@ -30,5 +30,6 @@ export const WATCHER_COUNTS = {
   changesShown: 'states of objects that clients which watch them were given',
   watcherGets:
     'gets that this node made for clients which watch objects: one for all clients of an object, or one for each if it has an `onGet`',
-  busyWatchers: 'clients that could not watch an object because too many did so at this node. Add nodes'
+  busyWatchers:
+    'clients that could not watch an object because too many did so at this node. Add nodes'
 } as const

@@ -96,7 +96,11 @@ export class SourceExchange {
     switch (message.type) {
       case 'fetch': {
         const source = this.#find(message.hash)
-        return send(from, { ...message, type: 'source', ...(source === undefined ? {} : { source }) })
+        return send(from, {
+          ...message,
+          type: 'source',
+          ...(source === undefined ? {} : { source })
+        })
       }
       case 'source':
         return this.#fetched(from, message, now)
@@ -138,7 +142,10 @@ export class SourceExchange {
     const bytes = record.siblings.reduce((sum, sibling) => sum + siblingBytes(sibling), 0)
     const name = `${from} ${hash}`
     const held = { from, message: { ...sent, record }, bytes, since: now, awaits: name }
-    const pending = this.#fetches.get(name) ?? { waiting: new Set(), askedAt: Number.NEGATIVE_INFINITY }
+    const pending = this.#fetches.get(name) ?? {
+      waiting: new Set(),
+      askedAt: Number.NEGATIVE_INFINITY
+    }
     this.#fetches.set(name, pending)
     pending.waiting.add(held)
     this.#held.add(held)
@@ -153,7 +160,11 @@ export class SourceExchange {
     }
   }
 
-  #fetched(from: NodeId, { hash, source }: Message & { readonly type: 'source' }, now: Millis): void {
+  #fetched(
+    from: NodeId,
+    { hash, source }: Message & { readonly type: 'source' },
+    now: Millis
+  ): void {
     this.tick(now)
     const waiting = this.#fetches.get(`${from} ${hash}`)?.waiting
     if (waiting === undefined) return

@@ -5,7 +5,14 @@
 //
 // A stalled node sends a notice to each peer that it hears from, and another when the stall ends. A notice is
 // a `failed` message with the id 0, which no RPC has.
-import { type Failure, LruMap, type Message, type Millis, type NodeId, type StalledPart } from '@halley/model'
+import {
+  type Failure,
+  LruMap,
+  type Message,
+  type Millis,
+  type NodeId,
+  type StalledPart
+} from '@halley/model'
 
 /** Worst first: without its disk a node cannot even vote. A slow disk is no stall, and is reported only so that every node can name it. */
 const SYMPTOMS = ['disk', 'sandbox', 'slow-disk'] as const
@@ -71,7 +78,9 @@ export class Stalls {
   #symptomOf(node: NodeId): Symptom | undefined {
     if (node === this.#init.self) return this.#own
     const notice = this.#received.peek(node)
-    return notice !== undefined && this.#init.now() - notice.at < EXPIRY_MS ? notice.symptom : undefined
+    return notice !== undefined && this.#init.now() - notice.at < EXPIRY_MS
+      ? notice.symptom
+      : undefined
   }
 
   /** This node and the wanted peers, by their worst symptoms. */

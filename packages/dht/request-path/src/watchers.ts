@@ -54,7 +54,10 @@ export interface WatchersInit extends Pick<Parts, 'coordinates' | 'now'> {
   /** The tracker of watched keys for this key's space: always-writable or ordered. */
   readonly trackerOf: (
     key: Key
-  ) => Pick<ReturnType<Replication['watchedKeys']>, 'follow' | 'unfollow' | 'changeSince' | 'knownOf'>
+  ) => Pick<
+    ReturnType<Replication['watchedKeys']>,
+    'follow' | 'unfollow' | 'changeSince' | 'knownOf'
+  >
   readonly origin: Pick<Origin, 'start'>
   /** Gives a client the next state. */
   readonly answer: (client: number, seen: WatchCursor) => void
@@ -234,7 +237,8 @@ export class Watchers {
     watched.emptyRounds = isUpToDate ? 0 : watched.emptyRounds + 1
     for (const one of [watcher, ...othersServedBy(get, response)]) {
       watched.behind.delete(one)
-      for (const each of [one, ...one.riders.splice(0)]) if (!each.isGone) this.#serve(watched, each, seen)
+      for (const each of [one, ...one.riders.splice(0)])
+        if (!each.isGone) this.#serve(watched, each, seen)
     }
     this.#lingerIfIdle(watched)
     this.#advance(watched)
@@ -361,7 +365,8 @@ export class Watchers {
       this.#queue.delete(watched)
       const [watcher] = watched.behind
       // Without handlers, one get answers all watchers.
-      if (watcher === undefined || watched.gets >= (watched.isActive ? MAX_GETS_PER_OBJECT : 1)) continue
+      if (watcher === undefined || watched.gets >= (watched.isActive ? MAX_GETS_PER_OBJECT : 1))
+        continue
       watched.behind.delete(watcher)
       // The object goes to the back of the queue.
       this.#queue.add(watched)
@@ -391,7 +396,9 @@ function tooManyWatches(): Failure {
 /** The watcher's view: all that a handler can know about it, as text. */
 function viewOf({ request: { payload, pin, ownedBy, instance }, caller }: Watcher): string {
   const { address, user, proof, login, object } = caller
-  const bytes = [payload, login?.claims].map((value) => value && Buffer.from(value).toString('base64'))
+  const bytes = [payload, login?.claims].map(
+    (value) => value && Buffer.from(value).toString('base64')
+  )
   return JSON.stringify([bytes, pin, ownedBy, instance, address, user, proof, object])
 }
 
@@ -443,5 +450,7 @@ function isSame(a: ClientResponse, b: ClientResponse): boolean {
   if (!a.ok || !b.ok) return !a.ok && !b.ok && codeOf(a.failure) === codeOf(b.failure)
   if (a.op !== 'get' || b.op !== 'get' || a.replies.length !== b.replies.length) return false
   if (isConflict(a.replies) !== isConflict(b.replies)) return false
-  return a.replies.every(({ dot }, at) => sameDot(dot, (b.replies[at] as (typeof a.replies)[0]).dot))
+  return a.replies.every(({ dot }, at) =>
+    sameDot(dot, (b.replies[at] as (typeof a.replies)[0]).dot)
+  )
 }

@@ -3,7 +3,11 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ADMISSION_DEFAULTS, Admission, type AdmissionOptions } from '../src/request/admission.ts'
 
-const OPTIONS: AdmissionOptions = { requestsAtMost: 400, requestsAtLeast: 8, requestPatienceMs: 500 }
+const OPTIONS: AdmissionOptions = {
+  requestsAtMost: 400,
+  requestsAtLeast: 8,
+  requestPatienceMs: 500
+}
 
 interface Run {
   readonly admitted: number
@@ -51,7 +55,10 @@ describe('admission', () => {
       admission.ended(open.flood.shift() as number, 0, false)
       fill('flood')
     }
-    assert.deepEqual([open.flood.length, open.other.length], [admission.allowed / 2, admission.allowed / 2])
+    assert.deepEqual(
+      [open.flood.length, open.other.length],
+      [admission.allowed / 2, admission.allowed / 2]
+    )
   })
 
   const table: [string, number, number, (run: Run) => void][] = [
@@ -88,7 +95,8 @@ describe('admission', () => {
       ({ allowed }) => assert.equal(allowed, OPTIONS.requestsAtLeast)
     ]
   ]
-  for (const [what, each, perSecond, check] of table) it(what, () => check(serve(each, perSecond, 60)))
+  for (const [what, each, perSecond, check] of table)
+    it(what, () => check(serve(each, perSecond, 60)))
 
   it('takes the burst that follows a pause, if the node has shown that it can', () => {
     const admission = new Admission(ADMISSION_DEFAULTS, 1)
@@ -116,7 +124,11 @@ describe('admission', () => {
     for (let name = 0; name < 8; name++) assert.equal(admission.begin(name, 'a', 0), undefined)
     assert.deepEqual(admission.begin(8, 'a', 0)?.details, { used: 8, allowed: 8 })
     admission.ended(8, 1, false)
-    assert.equal(admission.begin(8, 'a', 1)?.code, 'BUSY', 'the end of one that was refused is nothing')
+    assert.equal(
+      admission.begin(8, 'a', 1)?.code,
+      'BUSY',
+      'the end of one that was refused is nothing'
+    )
     admission.ended(3, 1, false)
     assert.equal(admission.begin(8, 'a', 1), undefined)
   })

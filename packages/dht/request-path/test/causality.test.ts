@@ -60,7 +60,10 @@ describe('causality', () => {
     cluster.put('A', 'k', 'x')
     const context = { [actor('a')]: Number.MAX_SAFE_INTEGER }
     assert.equal(told(cluster.put('B', 'k', 'y', { context })), 'CONTEXT_AHEAD')
-    assert.equal(told(cluster.put('B', 'k', 'y', { context: contextOf(cluster.get('C', 'k')) })), 'ok')
+    assert.equal(
+      told(cluster.put('B', 'k', 'y', { context: contextOf(cluster.get('C', 'k')) })),
+      'ok'
+    )
     assert.equal(show(cluster.held('A', 'k')), '{a1 b1} b1=y')
   })
 

@@ -16,14 +16,19 @@ for (const [what, isCounting] of [
       handlers: ({ event }) => {
         if (event === 'get') runs++
         const changed = isCounting ? { state: encodeValue({ runs }), stateChanged: true } : {}
-        return { handlers: ['onGet'], reply: encodeValue(runs), ...(event === 'get' ? changed : {}) }
+        return {
+          handlers: ['onGet'],
+          reply: encodeValue(runs),
+          ...(event === 'get' ? changed : {})
+        }
       }
     })
     cluster.put('A', 'k', {}, { code: sourceOf('get') })
     cluster.get('E', 'k')
     cluster.traffic.length = 0
     runs = 0
-    for (let count = 1; count <= 10; count++) assert.deepEqual(values(cluster.get('E', 'k')), [count])
+    for (let count = 1; count <= 10; count++)
+      assert.deepEqual(values(cluster.get('E', 'k')), [count])
     const checks = cluster.traffic.filter((sent) => /^E>. read/.test(sent)).length
     assert.equal(checks, isCounting ? 0 : 10)
   })

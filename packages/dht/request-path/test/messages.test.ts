@@ -67,7 +67,8 @@ describe('the messages of', () => {
     ['an update of an object', put('object', { update: true }), [6, 8, 10], [6, 8, 10]]
   ] as const)
     it(name, () => {
-      const counts = (isRepeated: boolean) => ORIGINS.map((origin) => messagesOf(request, origin, isRepeated))
+      const counts = (isRepeated: boolean) =>
+        ORIGINS.map((origin) => messagesOf(request, origin, isRepeated))
       assert.deepEqual({ first: counts(false), repeated: counts(true) }, { first, repeated })
     })
 })

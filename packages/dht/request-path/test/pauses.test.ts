@@ -27,6 +27,9 @@ describe('after a pause, a coordinator does not write', () => {
     cluster.rest(10)
     cluster.pause('A', 10_000)
     cluster.rest(11_000)
-    assert.deepEqual([told(cluster.response(id)), values(cluster.get('A', 'k'))], ['TIMEOUT', ['earlier']])
+    assert.deepEqual(
+      [told(cluster.response(id)), values(cluster.get('A', 'k'))],
+      ['TIMEOUT', ['earlier']]
+    )
   })
 })

@@ -70,7 +70,8 @@ describe('permission for a request like one that needed it', () => {
 
   it('is requested for the whole queue when the first one needs it', () => {
     const { permissions, said } = begun({ isIdle: false })
-    for (const [at, key] of ['l', 'l', 'm', 'l'].entries()) permissions.begun(2 + at, { ...GET, key })
+    for (const [at, key] of ['l', 'l', 'm', 'l'].entries())
+      permissions.begun(2 + at, { ...GET, key })
     permissions.needed(2)
     assert.deepEqual(said, ['ask 2', 'ask 3', 'ask 5'])
   })

@@ -20,7 +20,9 @@ interface Case {
 const GET = { op: 'get', key: 'k' } as const
 const PUT = { op: 'put', key: 'k', value: new Uint8Array(1), context: {} } as const
 const DECLINED = { trait: 'get declined' } as const
-const attempt = (elapsedMs: number): Case => ({ caller: { attempt: { id: 'x', scope: '', elapsedMs } } })
+const attempt = (elapsedMs: number): Case => ({
+  caller: { attempt: { id: 'x', scope: '', elapsedMs } }
+})
 
 const [LOCAL, FORWARDED, WITH_COPY] = ['local', 'forwarded A', 'with-copy A']
 const [SHORT, CHECKED, AT_HOME] = ['short true', 'short A', 'local true']
@@ -42,13 +44,28 @@ const CASES: readonly (readonly [
     { triedItself: true, trait: 'check declined' },
     [LOCAL, WITH_COPY, FORWARDED]
   ],
-  ['the 16th checkable get', GET, { ...DECLINED, checkable: 15 }, [LOCAL, WITH_COPY, 'forwarded A true']],
+  [
+    'the 16th checkable get',
+    GET,
+    { ...DECLINED, checkable: 15 },
+    [LOCAL, WITH_COPY, 'forwarded A true']
+  ],
   ['a get with R = 1', GET, { quorum: { n: 3, r: 1, w: 2 } }, [LOCAL, FORWARDED, FORWARDED]],
-  ['a get with R = 3', GET, { ...DECLINED, quorum: { n: 3, r: 3, w: 1 } }, [LOCAL, WITH_COPY, CHECKED]],
+  [
+    'a get with R = 3',
+    GET,
+    { ...DECLINED, quorum: { n: 3, r: 3, w: 1 } },
+    [LOCAL, WITH_COPY, CHECKED]
+  ],
   ['a get without overlap', GET, { quorum: { n: 3, r: 2, w: 1 } }, [LOCAL, WITH_COPY, FORWARDED]],
   ['the first attempt at a get', GET, attempt(0), [LOCAL, SHORT, SHORT]],
   ['a retry of a get', GET, attempt(1), [LOCAL, WITH_COPY, FORWARDED]],
-  ['a get that waits for a reply', GET, { caller: { capability: 'x' } }, [LOCAL, WITH_COPY, FORWARDED]],
+  [
+    'a get that waits for a reply',
+    GET,
+    { caller: { capability: 'x' } },
+    [LOCAL, WITH_COPY, FORWARDED]
+  ],
   ['an object’s get of itself', GET, { caller: { object: 'k' } }, [LOCAL, WITH_COPY, FORWARDED]],
   ['a watcher’s get', { ...GET, watching: true }, DECLINED, [LOCAL, SHORT, SHORT]],
   [
@@ -61,7 +78,12 @@ const CASES: readonly (readonly [
   ['a plain put', PUT, DECLINED, [LOCAL, AT_HOME, FORWARDED]],
   ['a put to a key with handlers', PUT, { trait: 'put declined' }, [LOCAL, WITH_COPY, FORWARDED]],
   ['a put with its own N', { ...PUT, quorum: { n: 4, r: 3, w: 2 } }, {}, [LOCAL, AT_HOME, AT_HOME]],
-  ['a put without a context', { op: 'put', key: 'k', value: PUT.value }, {}, [LOCAL, WITH_COPY, FORWARDED]],
+  [
+    'a put without a context',
+    { op: 'put', key: 'k', value: PUT.value },
+    {},
+    [LOCAL, WITH_COPY, FORWARDED]
+  ],
   ['a put with code', { ...PUT, code: 'x' }, {}, [LOCAL, WITH_COPY, FORWARDED]],
   ['a put with conditions', { ...PUT, conditions: {} }, {}, [LOCAL, WITH_COPY, FORWARDED]],
   ['a put with an id', PUT, attempt(0), [LOCAL, WITH_COPY, FORWARDED]],
@@ -73,7 +95,12 @@ const CASES: readonly (readonly [
     { tried: 'ABD', down: 'C' },
     ['with-copy C', 'with-copy C', 'forwarded C']
   ],
-  ['a redirected put', PUT, { tried: 'C', down: 'A', redirect: 'A' }, [LOCAL, WITH_COPY, FORWARDED]],
+  [
+    'a redirected put',
+    PUT,
+    { tried: 'C', down: 'A', redirect: 'A' },
+    [LOCAL, WITH_COPY, FORWARDED]
+  ],
   ['a put that all have failed', PUT, { tried: 'ABCD' }, ['', '', '']]
 ]
 

@@ -32,13 +32,19 @@ test('a claim that cannot be converted to a string or a number is refused, and t
 test('the signature of a repeated get is checked once, and its request and time each time', (t) => {
   let now = 0
   const isSigned = t.mock.fn((_user: string, _text: string, signature: string) => signature === 'x')
-  const proofs = new Proofs({ quorum: DEFAULT_QUORUM }, () => now, { isSigned, isOwnCluster: () => true })
+  const proofs = new Proofs({ quorum: DEFAULT_QUORUM }, () => now, {
+    isSigned,
+    isOwnCluster: () => true
+  })
   const outcomeOf = (proof: string, key = 'k') => {
     const proven = proofs.prove({ op: 'get', key }, { id: 'A', proof })
     return 'code' in proven ? proven.code : proven.user
   }
   const [valid, forged] = [proofWith({}), proofWith({}, 'y')]
-  assert.deepEqual([outcomeOf(valid), outcomeOf(valid), isSigned.mock.callCount()], ['user', 'user', 1])
+  assert.deepEqual(
+    [outcomeOf(valid), outcomeOf(valid), isSigned.mock.callCount()],
+    ['user', 'user', 1]
+  )
   for (const outcome of [outcomeOf(forged), outcomeOf(forged), outcomeOf(valid, 'another')])
     assert.equal(outcome, 'PROOF_INVALID')
   now = 3_600_000

@@ -8,7 +8,9 @@ import { contextOf, told, values } from './words.ts'
 
 /** Nodes that hold a live version. */
 function holders(cluster: Cluster): string[] {
-  return cluster.list.filter((name) => cluster.held(name, 'k').siblings.some(({ kind }) => kind === 'value'))
+  return cluster.list.filter((name) =>
+    cluster.held(name, 'k').siblings.some(({ kind }) => kind === 'value')
+  )
 }
 
 describe('an object’s own quorum', () => {
@@ -29,7 +31,9 @@ describe('an object’s own quorum', () => {
     it(`of one that was ${end} does not make the next one's writes weaker than its reads`, () => {
       const cluster = new Cluster('ABC')
       const expiry = end === 'expired' ? { expiresAt: cluster.now + 1_000 } : {}
-      const context = contextOf(cluster.put('A', 'k', 'x', { quorum: { n: 1, r: 1, w: 1 }, ...expiry }))
+      const context = contextOf(
+        cluster.put('A', 'k', 'x', { quorum: { n: 1, r: 1, w: 1 }, ...expiry })
+      )
       if (end === 'deleted') cluster.request('A', { op: 'delete', key: 'k', context })
       cluster.rest(2_000)
       assert.equal(told(cluster.put('A', 'k', 'y')), 'ok')

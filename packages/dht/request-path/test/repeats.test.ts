@@ -46,7 +46,8 @@ function counting(onRun = () => {}, busy: ReadonlySet<string> = new Set()) {
     request: ClientRequest,
     attempt: Partial<Attempt> = {},
     caller: Partial<Caller> = {}
-  ) => cluster.begin(at, request, { id: at, attempt: { id: 'one', scope: '', ...attempt }, ...caller })
+  ) =>
+    cluster.begin(at, request, { id: at, attempt: { id: 'one', scope: '', ...attempt }, ...caller })
   const send = (...given: Parameters<typeof begin>) => {
     const id = begin(...given)
     cluster.rest(10)
@@ -70,7 +71,8 @@ describe('a retry at the same coordinator', () => {
         const { first, retry, send, count } = counting()
         const answer = first(origin, request)
         assert.equal(told(answer), 'ok')
-        for (const at of 'ABCD') assert.deepEqual([retry(at, request), send(at, request)], [answer, answer])
+        for (const at of 'ABCD')
+          assert.deepEqual([retry(at, request), send(at, request)], [answer, answer])
         assert.deepEqual(count(), [1])
       }
     })
@@ -163,7 +165,10 @@ describe('a retry at the same coordinator', () => {
 it('a retry does not get the refusal of a late attempt that the next coordinator has written', () => {
   const cluster = new Cluster('ABCD')
   const put = { ...PUT, conditions: { noneMatch: '*' } } as const
-  const caller = (elapsedMs: number): Caller => ({ id: 'D', attempt: { id: 'one', scope: '', elapsedMs } })
+  const caller = (elapsedMs: number): Caller => ({
+    id: 'D',
+    attempt: { id: 'one', scope: '', elapsedMs }
+  })
   cluster.rest(100)
   cluster.mute('D', 'A')
   const answer = cluster.request('D', put, caller(0))
@@ -193,7 +198,12 @@ describe('the retry of a refused write', () => {
     const refusal = send('D')
     assert.ok(!refusal.ok && refusal.failure.code === 'REFUSED')
     decision = 'keep'
-    return { cluster, send, refusal, inDoubt: { ok: false, failure: withUnknownOutcome(refusal.failure) } }
+    return {
+      cluster,
+      send,
+      refusal,
+      inDoubt: { ok: false, failure: withUnknownOutcome(refusal.failure) }
+    }
   }
 
   it('gets the same refusal, even if its coordinator has written since', () => {
@@ -230,7 +240,11 @@ it('a retry that finds no room does not promise that nothing is written', () => 
     'ok'
   )
   const send = (at: string, id: string, elapsedMs: number) => {
-    const call = cluster.begin(at, { ...PUT, value }, { id: at, attempt: { id, scope: '', elapsedMs } })
+    const call = cluster.begin(
+      at,
+      { ...PUT, value },
+      { id: at, attempt: { id, scope: '', elapsedMs } }
+    )
     cluster.rest(5_000)
     const response = cluster.response(call)
     return [told(response), response.ok ? undefined : response.failure.details?.outcome]
@@ -382,7 +396,10 @@ describe('a retry where the first node declines requests', () => {
     cluster.restart('A')
     busy.add('A')
     const answer = send('D', TAKE, { elapsedMs: 1_000 })
-    assert.deepEqual([told(answer), answer.ok || answer.failure.details?.outcome], ['BUSY', 'unknown'])
+    assert.deepEqual(
+      [told(answer), answer.ok || answer.failure.details?.outcome],
+      ['BUSY', 'unknown']
+    )
     assert.deepEqual(count(), [1])
   })
 })
@@ -393,7 +410,10 @@ describe('a request that names its predecessor', () => {
   it('is refused until that one has run, and the refusal is not kept', () => {
     const { send, count } = counting()
     assert.equal(told(send('B', ADD, AFTER)), 'PRECONDITION_FAILED')
-    assert.deepEqual([told(send('D', ADD)), told(send('B', ADD, AFTER)), count()], ['ok', 'ok', [2]])
+    assert.deepEqual(
+      [told(send('D', ADD)), told(send('B', ADD, AFTER)), count()],
+      ['ok', 'ok', [2]]
+    )
   })
 
   it('is refused if that one fails in flight', () => {
@@ -440,7 +460,10 @@ describe('a first attempt that its retry has overtaken', () => {
           const { cluster } = given
           if (exists) cluster.put('A', 'plain', 'earlier')
           const answer = overtake(given, request)
-          assert.equal(answer.ok && 'dots' in answer && answer.dots.length, exists || request === SET ? 1 : 0)
+          assert.equal(
+            answer.ok && 'dots' in answer && answer.dots.length,
+            exists || request === SET ? 1 : 0
+          )
           cluster.put('A', 'plain', 'later', { over: 'set' })
           fault(cluster)
           assert.deepEqual(given.first('D', request), UNKNOWN)

@@ -19,7 +19,10 @@ function get(cluster: Cluster, origin: NodeId) {
   const response = cluster.get(origin, 'k')
   assert.ok(response.ok && response.op === 'get')
   const answers = cluster.traffic.flatMap((line) => /^.>. (same|record)$/.exec(line)?.[1] ?? [])
-  return { values: response.replies.map(({ value }) => decodeValue(value)), answers: [...new Set(answers)] }
+  return {
+    values: response.replies.map(({ value }) => decodeValue(value)),
+    answers: [...new Set(answers)]
+  }
 }
 
 it("confirms a home's own copy without sending it", () => {
@@ -67,7 +70,8 @@ it('does not count a confirmation if the reader has named no versions', () => {
   for (const name of 'BC') homes.hold(name, 'k', record('{b1} b1=x'))
   homes.start()
   const ends: string[] = []
-  homes.bend = (_, message) => (message.type === 'record' ? { type: 'same', id: message.id } : message)
+  homes.bend = (_, message) =>
+    message.type === 'record' ? { type: 'same', id: message.id } : message
   homes.heard = (_, name, { type }) => void (name === 'A' && ends.push(type))
   homes.core('A').read(1, 'k', { everyone: false, maybeNew: false }, homes.now)
   homes.pass(100)

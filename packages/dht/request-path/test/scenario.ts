@@ -23,7 +23,8 @@ import { answerPermission, type Requester, requestPermission } from '../src/requ
 export function scenario(text: string, options: Partial<ReplicationOptions> = {}): void {
   play(text, options, (replication, { now, say }) => {
     // Only the scenarios that show it send the origin's copy along with a request.
-    if (!text.includes('load k')) replication.shared.replica.read = (_, { refused }) => refused(BROKEN)
+    if (!text.includes('load k'))
+      replication.shared.replica.read = (_, { refused }) => refused(BROKEN)
     const link = {
       options: { ...REPLICATION_DEFAULTS, ...options },
       replication,

@@ -17,7 +17,10 @@ function clusterWithValue(): Cluster {
 function get(cluster: Cluster, key = 'k') {
   cluster.traffic.length = 0
   const found = values(cluster.get('E', key))
-  return { found, answers: cluster.traffic.filter((line) => /^.>E (history|record)$/.test(line)).sort() }
+  return {
+    found,
+    answers: cluster.traffic.filter((line) => /^.>E (history|record)$/.test(line)).sort()
+  }
 }
 
 /** Writes a new value, which the home never receives. */
@@ -29,7 +32,10 @@ function writePast(cluster: Cluster, missed: string): void {
 }
 
 it('transfers the value once', () => {
-  assert.deepEqual(get(clusterWithValue()), { found: ['old'], answers: ['A>E record', 'B>E history'] })
+  assert.deepEqual(get(clusterWithValue()), {
+    found: ['old'],
+    answers: ['A>E record', 'B>E history']
+  })
 })
 
 it('transfers a recent value twice, so that a write in flight costs no second round trip', () => {

@@ -16,7 +16,12 @@ const BY_HASH = withoutSources(WHOLE, () => true)
 const source = WHOLE.siblings[0]?.code?.source as string
 const hash = sha256(source)
 
-const write = (id: number, copy = BY_HASH): Message => ({ type: 'write', id, key: 'k', record: copy })
+const write = (id: number, copy = BY_HASH): Message => ({
+  type: 'write',
+  id,
+  key: 'k',
+  record: copy
+})
 
 function exchangeWith(stored = NO_SOURCES) {
   const [sent, delivered]: [Message[], Message[]] = [[], []]
@@ -25,8 +30,14 @@ function exchangeWith(stored = NO_SOURCES) {
     send: (_, message) => sent.push(message),
     deliver: (_, message) => delivered.push(message)
   })
-  const shown = (messages: Message[]): string => messages.map(({ type, id }) => `${type} ${id}`).join(', ')
-  return { exchange, sent, delivered, seen: () => [shown(sent.splice(0)), shown(delivered.splice(0))] }
+  const shown = (messages: Message[]): string =>
+    messages.map(({ type, id }) => `${type} ${id}`).join(', ')
+  return {
+    exchange,
+    sent,
+    delivered,
+    seen: () => [shown(sent.splice(0)), shown(delivered.splice(0))]
+  }
 }
 
 test('only a stored source is omitted, and it can be fetched after it was freed', () => {

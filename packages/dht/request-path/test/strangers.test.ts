@@ -42,13 +42,17 @@ it('only a node near an object may call in its name, unless all nodes are truste
     const cluster = new Cluster('ABCDE', {
       isOpenNetwork,
       handlers: (invocation) => {
-        if ('caller' in invocation && invocation.caller.object === 'bank') seen.push(invocation.caller.id)
+        if ('caller' in invocation && invocation.caller.object === 'bank')
+          seen.push(invocation.caller.id)
         return { handlers: ['onGet'] }
       }
     })
     cluster.placementChanged('ABCD')
     const code = 'export default {}'
-    assert.equal(told(cluster.request('A', { op: 'put', key: 'k', code, value: encodeValue({}) })), 'ok')
+    assert.equal(
+      told(cluster.request('A', { op: 'put', key: 'k', code, value: encodeValue({}) })),
+      'ok'
+    )
     for (const [id, from] of [...'DE'].entries())
       for (const via of [undefined, 'checked'] as const)
         cluster.forge(from, 'A', {

@@ -1,14 +1,23 @@
 // Clients that watch objects: who gets how many gets, with a stand-in for replication.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { type ClientResponse, encodeValue, type GetRequest, NO_USAGE, type Usage } from '@halley/model'
+import {
+  type ClientResponse,
+  encodeValue,
+  type GetRequest,
+  NO_USAGE,
+  type Usage
+} from '@halley/model'
 import type { SeenVersions } from '@halley/replication'
 import { dot, vector } from '../../model/test/words.ts'
 import type { WatchCursor } from '../src/watchers.ts'
 import { Watchers, type WatchersInit } from '../src/watchers.ts'
 
 const RAN: Usage = { instructions: 20, steps: 1_024, memory: 100 }
-const BUSY: ClientResponse = { ok: false, failure: { code: 'READ_QUORUM_UNMET', message: 'too few' } }
+const BUSY: ClientResponse = {
+  ok: false,
+  failure: { code: 'READ_QUORUM_UNMET', message: 'too few' }
+}
 
 function got(version: string, usage = NO_USAGE): ClientResponse {
   const replies = [{ value: encodeValue(version), dot: dot(version) }]

@@ -16,7 +16,14 @@
 import { existsSync, renameSync, statfsSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { messageOf, StorageError } from './errors.ts'
-import { draftOf, PRIVATE_FILE, type Rename, removeFile, removeHidden, renameFile } from './folder/files.ts'
+import {
+  draftOf,
+  PRIVATE_FILE,
+  type Rename,
+  removeFile,
+  removeHidden,
+  renameFile
+} from './folder/files.ts'
 import { isCopied, stampFile } from './folder/stamp.ts'
 import { noteFormat } from './format.ts'
 import { toText } from './keys.ts'
@@ -80,7 +87,9 @@ async function checkedCopy(original: LmdbEngine): Promise<LmdbEngine> {
   await checkDatabaseFile(file, true).finally(() => snapshot.close())
   await original.copyTo(draft)
   await checkDatabaseFile(draft, true).catch((error: unknown) => {
-    throw new Error('the copy is damaged, and the database is as it was; check the disk', { cause: error })
+    throw new Error('the copy is damaged, and the database is as it was; check the disk', {
+      cause: error
+    })
   })
   // LMDB maps its lock file into memory. If a full disk has no room for a page of it, the process ends with SIGBUS.
   writeFileSync(`${draft}-lock`, new Uint8Array(LOCK_BYTES), { mode: PRIVATE_FILE })
@@ -115,7 +124,9 @@ export class Compaction {
   constructor(old: LmdbEngine) {
     const { file } = old
     if (process.platform === 'win32')
-      throw refused('Windows cannot replace a file that is in use; start the node with --compact instead')
+      throw refused(
+        'Windows cannot replace a file that is in use; start the node with --compact instead'
+      )
     const { bavail, bsize } = statfsSync(dirname(file))
     const [free, needed] = [bavail * bsize, old.usedBytes() + COMPACTION_SPARE_BYTES]
     if (free < needed)
@@ -127,7 +138,8 @@ export class Compaction {
     this.source = {
       ...old,
       commit: (changes) => old.commit(changes).finally(() => this.#note(changes)),
-      commitReserved: (changes, note) => old.commitReserved(changes, note).finally(() => this.#note(changes))
+      commitReserved: (changes, note) =>
+        old.commitReserved(changes, note).finally(() => this.#note(changes))
     }
   }
 

@@ -78,7 +78,8 @@ export async function unpackCopy(
       await fill(announcedLength(bytes))
       const frame = readFrame(bytes, 0, salt)
       const changes = frame?.sequence === sequence ? readChanges(frame.content) : undefined
-      if (frame === undefined || changes === undefined) throw damaged('its bytes were changed on the way')
+      if (frame === undefined || changes === undefined)
+        throw damaged('its bytes were changed on the way')
       if (changes.length === 0) return
       yield changes
       bytes = bytes.subarray(frame.length)

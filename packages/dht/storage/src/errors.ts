@@ -63,11 +63,13 @@ export const STORAGE_ERRORS = {
   },
   TRUNCATED: {
     means: '`halley.mdb` ends before its contents do',
-    advice: 'Start with `--refill` to have the other nodes fill a new database, or restore the folder.'
+    advice:
+      'Start with `--refill` to have the other nodes fill a new database, or restore the folder.'
   },
   DAMAGED: {
     means: 'the structure of `halley.mdb` is damaged, or its log is there without it',
-    advice: 'Start with `--refill` to have the other nodes fill a new database, or restore the folder.'
+    advice:
+      'Start with `--refill` to have the other nodes fill a new database, or restore the folder.'
   },
   NEWER_FORMAT: {
     means: 'a newer version of Halley wrote the data folder; details: found, known',
@@ -108,4 +110,5 @@ export function messageOf(thrown: unknown): string {
 }
 
 /** The end of the message for a damaged database: what the operator can do. */
-export const REMEDY = 'restore it, or start with --refill to have the other nodes fill a new database'
+export const REMEDY =
+  'restore it, or start with --refill to have the other nodes fill a new database'

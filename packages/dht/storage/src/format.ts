@@ -27,10 +27,14 @@ export function isMark({ space, key }: Change): boolean {
  * Writes the format number, unless the database has it. Must not be called during a commit.
  * @param coming the changes of the next commit, whose marks count already
  */
-export async function noteFormat(engine: LmdbEngine, coming: readonly Change[] = []): Promise<void> {
+export async function noteFormat(
+  engine: LmdbEngine,
+  coming: readonly Change[] = []
+): Promise<void> {
   const added = coming.filter((change) => isMark(change) && change.value !== null)
   const marks = MARKS.filter(
-    ({ key }) => engine.has('meta', key) || added.some((change) => toText(change.key) === toText(key))
+    ({ key }) =>
+      engine.has('meta', key) || added.some((change) => toText(change.key) === toText(key))
   )
   const format = String(Math.max(FORMAT, ...marks.map((mark) => mark.format)))
   if (engine.notes.get('format') !== format) await engine.notes.set('format', format)

@@ -67,7 +67,9 @@ export function createGroupCommit(engine: Engine) {
   async function commitGroup(group: readonly Waiting[]): Promise<void> {
     try {
       if (broken !== undefined) throw broken
-      await engine.commit(group.length === 1 ? group[0]!.changes : group.flatMap(({ changes }) => changes))
+      await engine.commit(
+        group.length === 1 ? group[0]!.changes : group.flatMap(({ changes }) => changes)
+      )
       for (const member of group) member.resolve()
     } catch (error) {
       const failure = failureOf(error)

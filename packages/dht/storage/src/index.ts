@@ -3,6 +3,11 @@ export { StorageError } from './errors.ts'
 export { claimFolder } from './folder/claim.ts'
 export { renameFile } from './folder/files.ts'
 export { witnessed } from './folder/witness.ts'
-export { createMemoryDisk, createMemoryStorage, type MemoryDisk, type MemoryStorage } from './memory.ts'
+export {
+  createMemoryDisk,
+  createMemoryStorage,
+  type MemoryDisk,
+  type MemoryStorage
+} from './memory.ts'
 export { openLmdbStorage, saveCopy } from './open.ts'
 export { type Change, type Entry, FIELDS_MARK, SHARED_CODE_MARK, type Storage } from './port.ts'

@@ -99,12 +99,16 @@ export const SCAN_CHUNK_ENTRIES = 1_000
 assert.ok(KEY_MAX_BYTES <= ENGINE_KEY_MAX_BYTES, 'LMDB takes every allowed key')
 assert.ok(LARGE_RECORD_BYTES <= VALUE_MAX_BYTES, 'every record fits')
 assert.ok(VALUE_MAX_BYTES + KEY_MAX_BYTES <= BATCH_MAX_BYTES, 'every value fits into a batch')
-assert.ok(LOG_FRAME_MAX_BYTES + LOG_BLOCK_BYTES <= LOG_SEGMENT_BYTES, 'every frame fits into a segment')
+assert.ok(
+  LOG_FRAME_MAX_BYTES + LOG_BLOCK_BYTES <= LOG_SEGMENT_BYTES,
+  'every frame fits into a segment'
+)
 assert.ok(BATCH_MAX_BYTES <= QUEUE_MAX_BYTES, 'every batch can wait')
 
 /** Checks a batch against the limits, and returns its size in bytes. Throws a StorageError that names the limit. */
 export function checkBatch(changes: readonly Change[]): number {
-  if (changes.length > BATCH_MAX_CHANGES) throw tooLarge('changes', changes.length, BATCH_MAX_CHANGES)
+  if (changes.length > BATCH_MAX_CHANGES)
+    throw tooLarge('changes', changes.length, BATCH_MAX_CHANGES)
   let bytes = 0
   for (const { key, value } of changes) {
     checkKey(key)

@@ -68,7 +68,8 @@ export function createMemoryStorage(options: MemoryOptions = {}): MemoryStorage 
     async commit(changes) {
       const code = failures.get(++commits)
       failures.delete(commits)
-      if (code !== undefined) throw new StorageError(code, `commit ${commits} was told to fail with ${code}`)
+      if (code !== undefined)
+        throw new StorageError(code, `commit ${commits} was told to fail with ${code}`)
       if (held !== undefined) await held.promise
       if (crashed) return new Promise(() => {})
       for (const { space, key, value } of changes) {
@@ -123,7 +124,12 @@ export function createMemoryStorage(options: MemoryOptions = {}): MemoryStorage 
   }
 }
 
-function readChunk(values: SortedMap<Uint8Array>, span: Span, entries: number, bytes: number): Entry[] {
+function readChunk(
+  values: SortedMap<Uint8Array>,
+  span: Span,
+  entries: number,
+  bytes: number
+): Entry[] {
   const found: Entry[] = []
   let left = bytes
   for (const text of values.keys(spanAsText(span), entries)) {

@@ -81,7 +81,14 @@ export async function openLmdbStorage(options: LmdbOptions): Promise<Storage> {
 
 /** Opens an existing database. Throws if something is wrong with it. */
 async function openExisting(options: LmdbOptions, release: () => Promise<void>): Promise<Storage> {
-  const { folder, nodeId, mapSizeBytes = MAP_BYTES, walk = false, vital = [], compact = false } = options
+  const {
+    folder,
+    nodeId,
+    mapSizeBytes = MAP_BYTES,
+    walk = false,
+    vital = [],
+    compact = false
+  } = options
   const file = join(folder, FILE)
   if (!options.isChecked) await checkDatabaseFile(file, walk)
   // A crash may have interrupted a compaction.
@@ -107,7 +114,11 @@ async function openExisting(options: LmdbOptions, release: () => Promise<void>):
 }
 
 /** Stamps the file as the original, after preparing it if it is a copy. */
-async function adopt(engine: LmdbEngine, file: string, prepareCopy: () => Promise<void>): Promise<void> {
+async function adopt(
+  engine: LmdbEngine,
+  file: string,
+  prepareCopy: () => Promise<void>
+): Promise<void> {
   const isCopy = isCopied(engine, file)
   if (isCopy) await prepareCopy()
   try {
@@ -119,13 +130,22 @@ async function adopt(engine: LmdbEngine, file: string, prepareCopy: () => Promis
 }
 
 /** The errors that mean that the whole database is damaged. */
-const DAMAGED: ReadonlySet<string> = new Set<StorageErrorCode>(['DAMAGED', 'TRUNCATED', 'NOT_A_DATABASE'])
+const DAMAGED: ReadonlySet<string> = new Set<StorageErrorCode>([
+  'DAMAGED',
+  'TRUNCATED',
+  'NOT_A_DATABASE'
+])
 
 function checkVital(file: string, storage: Storage, key: Uint8Array): void {
   try {
     storage.read('meta', key)
   } catch (error) {
-    throw new StorageError('DAMAGED', `${file} is damaged: ${messageOf(error)}; ${REMEDY}`, {}, error)
+    throw new StorageError(
+      'DAMAGED',
+      `${file} is damaged: ${messageOf(error)}; ${REMEDY}`,
+      {},
+      error
+    )
   }
 }
 
@@ -142,7 +162,10 @@ async function create(options: LmdbOptions, file: string): Promise<void> {
   const { folder, mapSizeBytes = MAP_BYTES, replaceDamaged = false } = options
   const log = join(folder, LOG_FILE)
   if (existsSync(log) && !replaceDamaged)
-    throw new StorageError('DAMAGED', `there is a log ${log}, but its database ${file} is missing; ${REMEDY}`)
+    throw new StorageError(
+      'DAMAGED',
+      `there is a log ${log}, but its database ${file} is missing; ${REMEDY}`
+    )
   if (existsSync(log)) await moveAside(log)
   await createDatabase(file, mapSizeBytes)
 }
@@ -206,7 +229,11 @@ async function checkFormat(file: string, engine: LmdbEngine): Promise<string> {
   throw new StorageError('NOT_A_DATABASE', `${file} is an LMDB database, but not one of Halley's`)
 }
 
-async function checkNodeId(folder: string, engine: LmdbEngine, expected: string | undefined): Promise<void> {
+async function checkNodeId(
+  folder: string,
+  engine: LmdbEngine,
+  expected: string | undefined
+): Promise<void> {
   if (expected === undefined) return
   const owner = engine.notes.get('owner')
   if (owner === undefined) {

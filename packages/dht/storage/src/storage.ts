@@ -13,7 +13,11 @@ import type { Change, Entry, ScanOptions, Space, Storage } from './port.ts'
  * @param actor the random id that the engine's database was created with
  * @param release frees the folder once the engine is closed
  */
-export function createStorage(engine: Engine, actor: string, release?: () => void | Promise<void>): Storage {
+export function createStorage(
+  engine: Engine,
+  actor: string,
+  release?: () => void | Promise<void>
+): Storage {
   const commits = createGroupCommit(engine)
   let closing: Promise<void> | undefined
   let compacting: Promise<void> | undefined
@@ -65,7 +69,9 @@ export function createStorage(engine: Engine, actor: string, release?: () => voi
       try {
         assertOpen()
         const bytes = checkBatch(changes)
-        return changes.length === 0 ? Promise.resolve() : commits.write(changes.map(sealChange), bytes)
+        return changes.length === 0
+          ? Promise.resolve()
+          : commits.write(changes.map(sealChange), bytes)
       } catch (error) {
         return Promise.reject(error)
       }
@@ -109,7 +115,13 @@ export function createStorage(engine: Engine, actor: string, release?: () => voi
 function sealChange(change: Change): Change {
   const { space, key, value, usesReserve, isNew } = change
   if (value === null && typeof key === 'string') return change
-  return { space, key: toText(key), value: value && seal(borrowBytes(key), value), usesReserve, isNew }
+  return {
+    space,
+    key: toText(key),
+    value: value && seal(borrowBytes(key), value),
+    usesReserve,
+    isNew
+  }
 }
 
 /** A copy of the value with its checksum in front. */
@@ -124,7 +136,11 @@ function seal(key: Uint8Array, value: Uint8Array): Uint8Array {
 function unseal(key: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
   if (sealed.length < SEAL_BYTES) return undefined
   const expected = (sealed[0]! | (sealed[1]! << 8) | (sealed[2]! << 16) | (sealed[3]! << 24)) >>> 0
-  const value = new Uint8Array(sealed.buffer, sealed.byteOffset + SEAL_BYTES, sealed.length - SEAL_BYTES)
+  const value = new Uint8Array(
+    sealed.buffer,
+    sealed.byteOffset + SEAL_BYTES,
+    sealed.length - SEAL_BYTES
+  )
   return crc32(value, crc32(key)) === expected ? value : undefined
 }
 

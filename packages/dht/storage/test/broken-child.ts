@@ -47,7 +47,11 @@ const before = scanned(storage, 'record')
 await storage.close()
 
 storage = await openLmdbStorage({ folder, walk: true })
-const lost = [...acknowledged].filter(([key, value]) => text(storage.read('record', bytes(key))) !== value)
+const lost = [...acknowledged].filter(
+  ([key, value]) => text(storage.read('record', bytes(key))) !== value
+)
 const same = scanned(storage, 'record') === before && storage.count('record') === acknowledged.size
 await storage.close()
-console.log(JSON.stringify({ refusals: [...refusals], wrote, tooSoon, wentOn, lost: lost.length, same }))
+console.log(
+  JSON.stringify({ refusals: [...refusals], wrote, tooSoon, wentOn, lost: lost.length, same })
+)

@@ -39,7 +39,9 @@ describe('compaction at the start', () => {
       await compacted.write([put('new', 'value')])
       await compacted.close()
       assert.ok(sizeOf(folder) < before / 3, `${before} bytes became ${sizeOf(folder)}`)
-      await assert.rejects(openLmdbStorage({ folder, nodeId: 'them' }), { code: 'FOLDER_OF_ANOTHER_NODE' })
+      await assert.rejects(openLmdbStorage({ folder, nodeId: 'them' }), {
+        code: 'FOLDER_OF_ANOTHER_NODE'
+      })
       const again = await openLmdbStorage({ folder, walk: true })
       assert.equal(text(again.read('record', bytes('new'))), 'value')
       assert.equal(text(again.read('record', bytes(KEPT[0] as string))), KEPT[0]?.repeat(1_000))
@@ -73,7 +75,13 @@ describe('compaction at the start', () => {
         import { openLmdbStorage } from ${JSON.stringify(join(import.meta.dirname, '../src/open.ts'))}
         await openLmdbStorage({ folder: process.argv[1], compact: true }).catch(({ code, message }) => console.log(code, message))`
         const shell = `trap '' XFSZ; ulimit -f 512; exec "$0" --input-type=module -e "$1" "$2"`
-        const { stdout } = await promisify(execFile)('bash', ['-c', shell, process.execPath, open, folder])
+        const { stdout } = await promisify(execFile)('bash', [
+          '-c',
+          shell,
+          process.execPath,
+          open,
+          folder
+        ])
         assert.match(stdout, /^OPEN_FAILED cannot compact .*without --compact/)
         assert.deepEqual(readdirSync(folder), before)
         const again = await openLmdbStorage({ folder })
@@ -134,7 +142,8 @@ describe('compaction of a storage in use', { skip: process.platform === 'win32' 
       const compacting = storage.compact().finally(() => {
         isOver = true
       })
-      for (let turn = 0; !isOver; turn++) await write([`beside${turn % 50}`, KEPT[turn % 20] as string])
+      for (let turn = 0; !isOver; turn++)
+        await write([`beside${turn % 50}`, KEPT[turn % 20] as string])
       await compacting
       await withLog(storage, folder)
       await write(['after', 'pending'])
@@ -191,7 +200,8 @@ describe('compaction of a storage in use', { skip: process.platform === 'win32' 
 describe('the first commit to a compacted copy may free many pages', () => {
   const MANY = Array.from({ length: 6_000 }, (_, at) => `m${10_000 + at}`)
   const SOME = MANY.filter((_, at) => at % 20 === 0)
-  const putAll = (keys: readonly string[], letter: string) => keys.map((key) => put(key, letter.repeat(500)))
+  const putAll = (keys: readonly string[], letter: string) =>
+    keys.map((key) => put(key, letter.repeat(500)))
 
   /** Its last write is only in the log, and changes 300 pages. */
   async function changed(folder: string): Promise<Storage> {
@@ -255,7 +265,10 @@ describe('a bad copy does not replace the database', { skip: process.platform ==
         const storage = createStorage(engine, '00112233445566aa')
         try {
           await writeAndRemove(storage)
-          await assert.rejects(storage.compact(), { code: 'COMPACTION_REFUSED', message: new RegExp(reason) })
+          await assert.rejects(storage.compact(), {
+            code: 'COMPACTION_REFUSED',
+            message: new RegExp(reason)
+          })
           assert.equal(scanned(storage, 'record'), KEPT.join(' '))
           assert.ok(!existsSync(join(folder, 'halley.mdb.new')))
           await storage.write([put('a', '1')])

@@ -44,16 +44,22 @@ export function testConformance(implementation: Implementation): void {
       'are the same keys as their bytes, at every length and after a restart',
       async ({ storage, reopen }) => {
         const keys = [1, 2, 127, 128, 129, KEY_MAX_BYTES].flatMap((length) =>
-          [0, 0x7f, 0x80, 0xff].map((last) => `${'\xe9'.repeat(length - 1)}${String.fromCharCode(last)}`)
+          [0, 0x7f, 0x80, 0xff].map(
+            (last) => `${'\xe9'.repeat(length - 1)}${String.fromCharCode(last)}`
+          )
         )
         const raw = (key: string) => Buffer.from(key, 'latin1')
         const space = 'meta'
         // So many commits that an engine with a log begins to use it.
         for (const key of keys) await storage.write([{ space, key: raw(key), value: bytes('old') }])
-        await storage.write(keys.map((key, at) => ({ space, key, value: at % 3 === 0 ? null : bytes(key) })))
+        await storage.write(
+          keys.map((key, at) => ({ space, key, value: at % 3 === 0 ? null : bytes(key) }))
+        )
         const kept = keys.filter((_, at) => at % 3 !== 0).sort()
         const assertKept = (opened: Storage): void => {
-          const found = Array.from(opened.scan(space), ({ key }) => Buffer.from(key).toString('latin1'))
+          const found = Array.from(opened.scan(space), ({ key }) =>
+            Buffer.from(key).toString('latin1')
+          )
           assert.deepEqual(found, kept)
           for (const key of keys)
             assert.equal(text(opened.read(space, raw(key))), kept.includes(key) ? key : undefined)
@@ -87,7 +93,12 @@ export function testConformance(implementation: Implementation): void {
       const whole = Buffer.concat([...storage.copy()])
       const flipped = Buffer.from(whole)
       flipped[60]! ^= 1
-      for (const bad of [whole.subarray(0, 20), whole.subarray(0, -1), whole.subarray(0, -22), flipped]) {
+      for (const bad of [
+        whole.subarray(0, 20),
+        whole.subarray(0, -1),
+        whole.subarray(0, -22),
+        flipped
+      ]) {
         await withFolder(async (folder) => {
           await assert.rejects(saveCopy(folder, Readable.from([bad])), { code: 'DAMAGED' })
           assert.equal(existsSync(join(folder, 'halley.mdb')), false)
@@ -100,7 +111,11 @@ export function testConformance(implementation: Implementation): void {
       let count = 0
       for (const part of storage.copy()) {
         yield part
-        await storage.write([put('later', 'x'), remove(`k${++count}`), put('m', `${count}`, 'meta')])
+        await storage.write([
+          put('later', 'x'),
+          remove(`k${++count}`),
+          put('m', `${count}`, 'meta')
+        ])
       }
       assert.ok(count > 3)
     }
@@ -131,12 +146,15 @@ export function testConformance(implementation: Implementation): void {
       assert.equal(storage.count('record'), 0)
     })
 
-    check('the later of two changes to one key wins, in a batch and among batches', async ({ storage }) => {
-      await storage.write([put('k', '1'), remove('k'), put('k', '2')])
-      assert.equal(text(storage.read('record', bytes('k'))), '2')
-      await Promise.all(['a', 'b', 'c'].map((value) => storage.write([put('k', value)])))
-      assert.equal(text(storage.read('record', bytes('k'))), 'c')
-    })
+    check(
+      'the later of two changes to one key wins, in a batch and among batches',
+      async ({ storage }) => {
+        await storage.write([put('k', '1'), remove('k'), put('k', '2')])
+        assert.equal(text(storage.read('record', bytes('k'))), '2')
+        await Promise.all(['a', 'b', 'c'].map((value) => storage.write([put('k', value)])))
+        assert.equal(text(storage.read('record', bytes('k'))), 'c')
+      }
+    )
 
     check('values may be empty, keys any bytes', async ({ storage }) => {
       const keys = [[0], [0, 0], [1], [255], [255, 255], [128, 0, 127], [5], [4, 10]].map(
@@ -175,17 +193,21 @@ export function testConformance(implementation: Implementation): void {
         storage.write([put(`k${i}`, `v${i}`), put('last', `${i}`)])
       )
       await Promise.all(writes)
-      for (let i = 0; i < 500; i++) assert.equal(text(storage.read('record', bytes(`k${i}`))), `v${i}`)
+      for (let i = 0; i < 500; i++)
+        assert.equal(text(storage.read('record', bytes(`k${i}`))), `v${i}`)
       assert.equal(text(storage.read('record', bytes('last'))), '499')
     })
 
-    check('what was written is there after reopening, and the actor is the same', async (subject) => {
-      await subject.storage.write([put('k', 'v')])
-      const again = await subject.reopen()
-      assert.equal(text(again.read('record', bytes('k'))), 'v')
-      assert.equal(again.actor, subject.storage.actor)
-      assert.match(again.actor, /^[0-9a-f]{16}$/)
-    })
+    check(
+      'what was written is there after reopening, and the actor is the same',
+      async (subject) => {
+        await subject.storage.write([put('k', 'v')])
+        const again = await subject.reopen()
+        assert.equal(text(again.read('record', bytes('k'))), 'v')
+        assert.equal(again.actor, subject.storage.actor)
+        assert.match(again.actor, /^[0-9a-f]{16}$/)
+      }
+    )
   })
 
   describe(`${implementation.name}: scanning`, () => {
@@ -199,7 +221,8 @@ export function testConformance(implementation: Implementation): void {
       assert.equal(scanned(storage, 'record', { before: bytes('bb') }), 'a b')
       assert.equal(scanned(storage, 'record', { after: bytes('a'), before: bytes('cc') }), 'b bb c')
       assert.equal(scanned(storage, 'record', { after: bytes('c'), before: bytes('b') }), '')
-      const backwards = (options = {}): string => scanned(storage, 'record', { ...options, reverse: true })
+      const backwards = (options = {}): string =>
+        scanned(storage, 'record', { ...options, reverse: true })
       assert.equal(backwards(), 'd c bb b a')
       assert.equal(backwards({ after: bytes('a'), before: bytes('c') }), 'bb b')
       assert.equal(backwards({ after: bytes('ab'), before: bytes('cc'), limit: 2 }), 'c bb')
@@ -216,20 +239,23 @@ export function testConformance(implementation: Implementation): void {
       assert.equal([...storage.scan('record', { limit: 1_500 })].length, 1_500)
     })
 
-    check('stays valid while writes continue: what exists throughout is seen once', async ({ storage }) => {
-      const keys = Array.from({ length: 2_500 }, (_, i) => String(i).padStart(5, '0'))
-      await storage.write(keys.map((key) => put(key, 'v')))
-      const seen: string[] = []
-      for (const { key } of storage.scan('record')) {
-        seen.push(text(key)!)
-        if (seen.length % 1_000 === 1)
-          await storage.write([put(`new ${seen.length}`, 'v'), put('00000', 'w')])
+    check(
+      'stays valid while writes continue: what exists throughout is seen once',
+      async ({ storage }) => {
+        const keys = Array.from({ length: 2_500 }, (_, i) => String(i).padStart(5, '0'))
+        await storage.write(keys.map((key) => put(key, 'v')))
+        const seen: string[] = []
+        for (const { key } of storage.scan('record')) {
+          seen.push(text(key)!)
+          if (seen.length % 1_000 === 1)
+            await storage.write([put(`new ${seen.length}`, 'v'), put('00000', 'w')])
+        }
+        assert.deepEqual(
+          seen.filter((key) => !key.startsWith('new')),
+          keys
+        )
       }
-      assert.deepEqual(
-        seen.filter((key) => !key.startsWith('new')),
-        keys
-      )
-    })
+    )
 
     check('may be left early', async ({ storage }) => {
       await storage.write([put('a', '1'), put('b', '2')])
@@ -255,18 +281,30 @@ export function testConformance(implementation: Implementation): void {
       ['KEY_EMPTY', [put('', 'v')]],
       ['KEY_TOO_LONG', [put('k'.repeat(KEY_MAX_BYTES + 1), 'v')]],
       ['KEY_TOO_LONG', [remove('k'.repeat(KEY_MAX_BYTES + 1))]],
-      ['VALUE_TOO_LARGE', [{ space: 'record', key: bytes('k'), value: new Uint8Array(VALUE_MAX_BYTES + 1) }]],
+      [
+        'VALUE_TOO_LARGE',
+        [{ space: 'record', key: bytes('k'), value: new Uint8Array(VALUE_MAX_BYTES + 1) }]
+      ],
       ['BATCH_TOO_LARGE', Array.from({ length: BATCH_MAX_CHANGES + 1 }, () => put('k', 'v'))],
       [
         'BATCH_TOO_LARGE',
-        Array.from({ length: 5 }, () => ({ ...put('k', ''), value: new Uint8Array(VALUE_MAX_BYTES) }))
+        Array.from({ length: 5 }, () => ({
+          ...put('k', ''),
+          value: new Uint8Array(VALUE_MAX_BYTES)
+        }))
       ]
     ]
     for (const [code, changes] of tooMuch) {
-      check(`${code}: ${changes.length} change(s), nothing of the batch is stored`, async ({ storage }) => {
-        await assert.rejects(storage.write([put('good', 'v'), ...changes]), { name: 'StorageError', code })
-        assert.equal(storage.count('record'), 0)
-      })
+      check(
+        `${code}: ${changes.length} change(s), nothing of the batch is stored`,
+        async ({ storage }) => {
+          await assert.rejects(storage.write([put('good', 'v'), ...changes]), {
+            name: 'StorageError',
+            code
+          })
+          assert.equal(storage.count('record'), 0)
+        }
+      )
     }
 
     check('a key too long to exist is refused on reading, too', async ({ storage }) => {
@@ -296,24 +334,30 @@ export function testConformance(implementation: Implementation): void {
 
     // For n = 1, 2, 3 … until no write is left to fail: whatever is there is what the acknowledged ones wrote.
     for (let n = 1; n <= script.length + 1; n++) {
-      check(`the ${n}. commit fails: its batch leaves nothing, the others everything`, async (subject) => {
-        subject.failCommit(n)
-        const model = new Map<string, string>()
-        for (const [i, batch] of script.entries()) {
-          const written = subject.storage.write(batch)
-          if (i + 1 === n) await assert.rejects(written, { code: 'DISK_FULL' })
-          else {
-            await written
-            for (const { key, value } of batch) {
-              if (value === null) model.delete(text(key)!)
-              else model.set(text(key)!, text(value)!)
+      check(
+        `the ${n}. commit fails: its batch leaves nothing, the others everything`,
+        async (subject) => {
+          subject.failCommit(n)
+          const model = new Map<string, string>()
+          for (const [i, batch] of script.entries()) {
+            const written = subject.storage.write(batch)
+            if (i + 1 === n) await assert.rejects(written, { code: 'DISK_FULL' })
+            else {
+              await written
+              for (const { key, value } of batch) {
+                if (value === null) model.delete(text(key)!)
+                else model.set(text(key)!, text(value)!)
+              }
             }
           }
+          const storage = await subject.reopen()
+          const found = [...storage.scan('record')].map(({ key, value }) => [
+            text(key),
+            text(value)
+          ])
+          assert.deepEqual(found, [...model].sort())
         }
-        const storage = await subject.reopen()
-        const found = [...storage.scan('record')].map(({ key, value }) => [text(key), text(value)])
-        assert.deepEqual(found, [...model].sort())
-      })
+      )
     }
 
     check('when a group finds no room its members are tried alone', async (subject) => {
@@ -340,21 +384,24 @@ export function testConformance(implementation: Implementation): void {
     })
 
     if (!implementation.supports.flipBit) return
-    check('a flipped bit is CORRUPT_VALUE when read, reported and skipped when scanned', async (subject) => {
-      const { storage } = subject
-      await storage.write([put('a', '1'), put('b', '2'), put('c', '3')])
-      subject.flipBit!('record', bytes('b'))
-      assert.throws(() => storage.read('record', bytes('b')), {
-        code: 'CORRUPT_VALUE',
-        details: { space: 'record', key: '62' }
-      })
-      assert.throws(() => [...storage.scan('record')], { code: 'CORRUPT_VALUE' })
-      const corrupt: string[] = []
-      const onCorrupt = ({ key }: { key: Uint8Array }) => corrupt.push(text(key)!)
-      assert.equal(scanned(storage, 'record', { onCorrupt }), 'a c')
-      assert.deepEqual(corrupt, ['b'])
-      await storage.write([put('b', 'repaired')])
-      assert.equal(text(storage.read('record', bytes('b'))), 'repaired')
-    })
+    check(
+      'a flipped bit is CORRUPT_VALUE when read, reported and skipped when scanned',
+      async (subject) => {
+        const { storage } = subject
+        await storage.write([put('a', '1'), put('b', '2'), put('c', '3')])
+        subject.flipBit!('record', bytes('b'))
+        assert.throws(() => storage.read('record', bytes('b')), {
+          code: 'CORRUPT_VALUE',
+          details: { space: 'record', key: '62' }
+        })
+        assert.throws(() => [...storage.scan('record')], { code: 'CORRUPT_VALUE' })
+        const corrupt: string[] = []
+        const onCorrupt = ({ key }: { key: Uint8Array }) => corrupt.push(text(key)!)
+        assert.equal(scanned(storage, 'record', { onCorrupt }), 'a c')
+        assert.deepEqual(corrupt, ['b'])
+        await storage.write([put('b', 'repaired')])
+        assert.equal(text(storage.read('record', bytes('b'))), 'repaired')
+      }
+    )
   })
 }

@@ -57,7 +57,11 @@ it('a folder stays in use while its process collects garbage', () =>
         await once(child.stdout as Readable, 'data')
         const second = hold(folder)
         try {
-          assert.equal(await second.outcome, 'FOLDER_IN_USE', `after ${round + 1} rounds of collections`)
+          assert.equal(
+            await second.outcome,
+            'FOLDER_IN_USE',
+            `after ${round + 1} rounds of collections`
+          )
         } finally {
           await killed(second.child)
         }
@@ -82,24 +86,41 @@ it('of many that start together at most one gets the folder', () =>
   }))
 
 // A container has process ids of its own and a name of its own; the data folder is shared.
-const CONTAINER = ['--user', '--map-root-user', '--pid', '--fork', '--kill-child', '--mount-proc', '--uts']
+const CONTAINER = [
+  '--user',
+  '--map-root-user',
+  '--pid',
+  '--fork',
+  '--kill-child',
+  '--mount-proc',
+  '--uts'
+]
 const skip = whyNoNamespaces(...CONTAINER) ?? false
 
-it('in containers, where each node is process 1: refused at once, and free after a crash', { skip }, () =>
-  withFolder(async (folder) => {
-    const first = hold(folder, [], 'first')
-    try {
-      assert.equal(await first.outcome, 'open')
-      // LMDB's binding would try for ten seconds to get the lock, and then know nothing of it.
-      assert.match(await hold(folder, [], 'second').why, /IN_USE: .* process 1 on first, another container/)
-      await assert.rejects(openLmdbStorage({ folder }), { code: 'FOLDER_IN_USE', details: { pid: 1 } })
-    } finally {
-      await killed(first.child)
-    }
-    const again = hold(folder, [], 'again')
-    assert.equal(await again.outcome, 'open')
-    await killed(again.child)
-  })
+it(
+  'in containers, where each node is process 1: refused at once, and free after a crash',
+  { skip },
+  () =>
+    withFolder(async (folder) => {
+      const first = hold(folder, [], 'first')
+      try {
+        assert.equal(await first.outcome, 'open')
+        // LMDB's binding would try for ten seconds to get the lock, and then know nothing of it.
+        assert.match(
+          await hold(folder, [], 'second').why,
+          /IN_USE: .* process 1 on first, another container/
+        )
+        await assert.rejects(openLmdbStorage({ folder }), {
+          code: 'FOLDER_IN_USE',
+          details: { pid: 1 }
+        })
+      } finally {
+        await killed(first.child)
+      }
+      const again = hold(folder, [], 'again')
+      assert.equal(await again.outcome, 'open')
+      await killed(again.child)
+    })
 )
 
 async function killed(child: ChildProcess): Promise<void> {
@@ -109,16 +130,19 @@ async function killed(child: ChildProcess): Promise<void> {
   await once(child, 'close')
 }
 
-it('a new folder on a full disk is refused, without a crash', { skip: whyNoNamespaces('-rm') }, () =>
-  withFolder(async (folder) => {
-    // A process has crashed here, and left the empty file.
-    const fill =
-      'mount -t tmpfs -o size=4k tmpfs "$0" && echo > "$0/full" && : > "$0/in-use.mdb" && exec "$@"'
-    const child = [process.execPath, join(import.meta.dirname, 'hold-child.ts'), folder]
-    const holder = new Program('unshare', ['-rm', 'sh', '-c', fill, folder, ...child])
-    assert.match(await holder.says(''), /^DISK_FULL/)
-    await holder.stop('SIGKILL')
-  })
+it(
+  'a new folder on a full disk is refused, without a crash',
+  { skip: whyNoNamespaces('-rm') },
+  () =>
+    withFolder(async (folder) => {
+      // A process has crashed here, and left the empty file.
+      const fill =
+        'mount -t tmpfs -o size=4k tmpfs "$0" && echo > "$0/full" && : > "$0/in-use.mdb" && exec "$@"'
+      const child = [process.execPath, join(import.meta.dirname, 'hold-child.ts'), folder]
+      const holder = new Program('unshare', ['-rm', 'sh', '-c', fill, folder, ...child])
+      assert.match(await holder.says(''), /^DISK_FULL/)
+      await holder.stop('SIGKILL')
+    })
 )
 
 interface Holding {

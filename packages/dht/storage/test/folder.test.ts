@@ -53,7 +53,9 @@ describe('the folder', () => {
       const file = join(folder, 'file')
       writeFileSync(file, '')
       await assert.rejects(openLmdbStorage({ folder: file }), { code: 'NOT_A_FOLDER' })
-      await assert.rejects(openLmdbStorage({ folder: join(file, 'below') }), { code: 'NOT_A_FOLDER' })
+      await assert.rejects(openLmdbStorage({ folder: join(file, 'below') }), {
+        code: 'NOT_A_FOLDER'
+      })
     }))
 
   it('FOLDER_OF_ANOTHER_NODE names both nodes; a folder without an owner gets this one', () =>
@@ -104,13 +106,25 @@ describe('the database file', () => {
     ['NOT_A_DATABASE', 'text', (file) => writeFileSync(file, 'hello '.repeat(10_000))],
     ['NOT_A_DATABASE', 'zeros', (file) => writeFileSync(file, Buffer.alloc(100_000))],
     ['NOT_A_DATABASE', 'random', (file) => writeFileSync(file, noise(100_000))],
-    ['NOT_A_DATABASE', 'the magic number and then noise', (file) => overwrite(file, 32, noise(100_000))],
-    ['NEWER_FORMAT', "LMDB's own version is newer", (file) => overwrite(file, 28, Buffer.from([3, 0]))],
+    [
+      'NOT_A_DATABASE',
+      'the magic number and then noise',
+      (file) => overwrite(file, 32, noise(100_000))
+    ],
+    [
+      'NEWER_FORMAT',
+      "LMDB's own version is newer",
+      (file) => overwrite(file, 28, Buffer.from([3, 0]))
+    ],
     ['TRUNCATED', 'cut in the first page', (file) => truncateSync(file, 1_000)],
     ['TRUNCATED', 'cut after the first page', (file) => truncateSync(file, 4_096)],
     ['TRUNCATED', 'cut after the meta pages', (file) => truncateSync(file, 8_192)],
     ['TRUNCATED', 'cut in the middle', (file) => truncateSync(file, statSync(file).size >> 1)],
-    ['TRUNCATED', 'the last page missing', (file) => truncateSync(file, statSync(file).size - 4_096)],
+    [
+      'TRUNCATED',
+      'the last page missing',
+      (file) => truncateSync(file, statSync(file).size - 4_096)
+    ],
     ['DAMAGED', 'a page of zeros', (file) => overwrite(file, treePage(file), Buffer.alloc(4_096))],
     [
       'DAMAGED',
@@ -149,7 +163,11 @@ describe('the database file', () => {
 
   it('NOT_A_DATABASE: an LMDB database of another program', () =>
     withFolder(async (folder) => {
-      const other = open({ path: join(folder, 'halley.mdb'), noSubdir: true, overlappingSync: false })
+      const other = open({
+        path: join(folder, 'halley.mdb'),
+        noSubdir: true,
+        overlappingSync: false
+      })
       await other.put('key', 'value')
       await other.close()
       await assert.rejects(openLmdbStorage({ folder }), { code: 'NOT_A_DATABASE' })

@@ -21,10 +21,15 @@ for (const [mark, format, title] of [
 ] as const)
   test(`a database has format ${format} while it has its mark, also after a crash, a compaction and a backup`, () =>
     withFolder(async (root) => {
-      const [folder, killed, backup] = [join(root, 'data'), join(root, 'killed'), join(root, 'backup')]
+      const [folder, killed, backup] = [
+        join(root, 'data'),
+        join(root, 'killed'),
+        join(root, 'backup')
+      ]
       const storage = await openLmdbStorage({ folder })
       try {
-        for (let at = 0; at < 50; at++) await storage.write([put(`k${at}`, 'enough commits for a log')])
+        for (let at = 0; at < 50; at++)
+          await storage.write([put(`k${at}`, 'enough commits for a log')])
         const compacting = storage.compact()
         await storage.write([{ space: 'meta', key: mark, value: new Uint8Array(0) }])
         await compacting

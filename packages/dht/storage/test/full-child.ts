@@ -28,14 +28,19 @@ const group = await Promise.allSettled([
   storage.write([remove('k1')])
 ])
 // So many pages that the engine writes some of them before the commit.
-const spilled = await storage.write(Array.from({ length: 4_000 }, (_, i) => big(`s${i}`, 3_000))).then(
-  () => 'stored',
-  (error) => error.code
-)
+const spilled = await storage
+  .write(Array.from({ length: 4_000 }, (_, i) => big(`s${i}`, 3_000)))
+  .then(
+    () => 'stored',
+    (error) => error.code
+  )
 await storage.write([big('again', 20_000)])
 await storage.close()
 
 const again = await openLmdbStorage({ folder })
-const kept = again.read('record', bytes('again')) !== undefined && again.count('record') === written - 1
+const kept =
+  again.read('record', bytes('again')) !== undefined && again.count('record') === written - 1
 await again.close()
-console.log(JSON.stringify({ refusal, torn, group: group.map(({ status }) => status), spilled, kept }))
+console.log(
+  JSON.stringify({ refusal, torn, group: group.map(({ status }) => status), spilled, kept })
+)

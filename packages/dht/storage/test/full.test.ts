@@ -35,15 +35,18 @@ it(
     })
 )
 
-it('a new database is refused if the disk has no room for it', { skip: process.platform === 'win32' }, () =>
-  withFolder(async (temporary) => {
-    const folder = join(temporary, 'limited')
-    const shell = `trap '' XFSZ; ulimit -f 64; exec "$0" "$1" "$2"`
-    const words = ['-c', shell, process.execPath, CHILD, folder]
-    await assert.rejects(promisify(execFile)('bash', words), ({ code, stderr }) => {
-      assert.equal(code, 1)
-      assert.match(stderr, /no room to create .*halley\.mdb/)
-      return true
+it(
+  'a new database is refused if the disk has no room for it',
+  { skip: process.platform === 'win32' },
+  () =>
+    withFolder(async (temporary) => {
+      const folder = join(temporary, 'limited')
+      const shell = `trap '' XFSZ; ulimit -f 64; exec "$0" "$1" "$2"`
+      const words = ['-c', shell, process.execPath, CHILD, folder]
+      await assert.rejects(promisify(execFile)('bash', words), ({ code, stderr }) => {
+        assert.equal(code, 1)
+        assert.match(stderr, /no room to create .*halley\.mdb/)
+        return true
+      })
     })
-  })
 )

@@ -28,7 +28,8 @@ it(`${ROUNDS} kills lose nothing that was acknowledged and tear no batch`, () =>
       for (const i of acknowledged)
         assert.ok(storage.read('record', bytes(`batch ${i}`)), `batch ${i} was acknowledged`)
       for (const { key, value } of storage.scan('record')) {
-        for (const space of SPACES) assert.deepEqual(storage.read(space, key), value, `${text(key)} is torn`)
+        for (const space of SPACES)
+          assert.deepEqual(storage.read(space, key), value, `${text(key)} is torn`)
         first = Math.max(first, 1 + Number(text(key)!.split(' ')[1]))
       }
       for (const space of SPACES) assert.equal(storage.count(space), storage.count('record'))
@@ -44,7 +45,9 @@ async function writeUntilKilled(
   acks: number,
   mode: string
 ): Promise<number[]> {
-  const writer = new Program(process.execPath, [CHILD, folder, String(first), mode], { stderr: 'inherit' })
+  const writer = new Program(process.execPath, [CHILD, folder, String(first), mode], {
+    stderr: 'inherit'
+  })
   await writer.matches(new RegExp(`^(?:.*\\n){${acks}}`)).finally(() => writer.stop('SIGKILL'))
   assert.equal((await writer.ended).signal, 'SIGKILL', 'the child ended by itself')
   return writer.lines.map(Number)

@@ -13,13 +13,17 @@ import { openLmdbStorage } from '../src/open.ts'
 import { bytes, put } from './words.ts'
 
 const MiB = 1024 * 1024
-const ON_LINUX = { skip: process.platform !== 'linux' && 'this machine does not show its memory maps' }
+const ON_LINUX = {
+  skip: process.platform !== 'linux' && 'this machine does not show its memory maps'
+}
 
 /** A closed database. */
 async function filled(t: TestContext, values: number, valueBytes: number) {
   const folder = temporaryFolder(t)
   const storage = await openLmdbStorage({ folder })
-  await storage.write(Array.from({ length: values }, (_, at) => put(`key-${at}`, 'v'.repeat(valueBytes))))
+  await storage.write(
+    Array.from({ length: values }, (_, at) => put(`key-${at}`, 'v'.repeat(valueBytes)))
+  )
   await storage.close()
   return { folder, file: join(folder, 'halley.mdb') }
 }
@@ -38,7 +42,9 @@ test(
     const storage = await openLmdbStorage({ folder, mapSizeBytes: MiB })
     t.after(() => storage.close())
     assert.deepEqual(readsAhead(file), [false])
-    await storage.write(Array.from({ length: 4_000 }, (_, at) => put(`more-${at}`, 'v'.repeat(1_000))))
+    await storage.write(
+      Array.from({ length: 4_000 }, (_, at) => put(`more-${at}`, 'v'.repeat(1_000)))
+    )
     assert.deepEqual(new Set(readsAhead(file)), new Set([false]))
     await storage.compact()
     assert.deepEqual(readsAhead(file), [false])

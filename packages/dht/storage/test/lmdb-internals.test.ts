@@ -13,7 +13,11 @@ interface Internals {
 
 async function open(t: TestContext): Promise<lmdb.RootDatabase & Internals> {
   const folder = await mkdtemp(join(tmpdir(), 'halley-lmdb-'))
-  const root = lmdb.open({ path: join(folder, 'test.mdb'), overlappingSync: false, eventTurnBatching: false })
+  const root = lmdb.open({
+    path: join(folder, 'test.mdb'),
+    overlappingSync: false,
+    eventTurnBatching: false
+  })
   t.after(async () => {
     await root.close()
     await rm(folder, { recursive: true })
@@ -24,7 +28,9 @@ async function open(t: TestContext): Promise<lmdb.RootDatabase & Internals> {
 it('a native read transaction enters this process in the list of readers, which is a text', async (t) => {
   const root = await open(t)
   const { Txn } = (
-    lmdb as unknown as { nativeAddon: { Txn: new (env: unknown, flags: number) => { abort(): void } } }
+    lmdb as unknown as {
+      nativeAddon: { Txn: new (env: unknown, flags: number) => { abort(): void } }
+    }
   ).nativeAddon
   const entry = new Txn(root.env, 0x20000)
   assert.match(root.readerList(), new RegExp(`^ *${process.pid} `, 'm'))
@@ -48,9 +54,11 @@ it('a commit reports its status through env.startWriting, and 0 is success', asy
 it('the statistics count entries and the pages of each tree', async (t) => {
   const root = await open(t)
   await root.put('key', 'value')
-  const stats = root.getStats() as Record<string, unknown> & Record<'root' | 'free', Record<string, unknown>>
+  const stats = root.getStats() as Record<string, unknown> &
+    Record<'root' | 'free', Record<string, unknown>>
   assert.equal(stats.entryCount, 1)
-  for (const name of ['pageSize', 'lastPageNumber']) assert.equal(typeof stats[name], 'number', name)
+  for (const name of ['pageSize', 'lastPageNumber'])
+    assert.equal(typeof stats[name], 'number', name)
   for (const tree of [stats, stats.root, stats.free])
     for (const name of ['treeDepth', 'treeBranchPageCount', 'treeLeafPageCount', 'overflowPages'])
       assert.equal(typeof tree[name], 'number', name)

@@ -51,14 +51,21 @@ describe('lmdb: the database file', () => {
       const file = join(folder, 'halley.mdb')
       const content = readFileSync(file)
       // Copy-on-write may have left older copies of the page: all are hit.
-      for (let at = content.indexOf('can be found'); at >= 0; at = content.indexOf('can be found', at + 1))
+      for (
+        let at = content.indexOf('can be found');
+        at >= 0;
+        at = content.indexOf('can be found', at + 1)
+      )
         content[at]! ^= 1
       writeFileSync(file, content)
       const storage = await openLmdbStorage({ folder })
       assert.throws(() => storage.read('record', bytes('b')), { code: 'CORRUPT_VALUE' })
       assert.equal(text(storage.read('record', bytes('c'))), 'right')
       const corrupt: string[] = []
-      assert.equal(scanned(storage, 'record', { onCorrupt: ({ key }) => corrupt.push(text(key)!) }), 'a c')
+      assert.equal(
+        scanned(storage, 'record', { onCorrupt: ({ key }) => corrupt.push(text(key)!) }),
+        'a c'
+      )
       assert.deepEqual(corrupt, ['b'])
       await storage.close()
     }))
@@ -82,7 +89,9 @@ describe('lmdb: the database file', () => {
     withFolder(async (folder) => {
       const storage = await openLmdbStorage({ folder })
       for (let i = 0; i < 200; i++) {
-        await storage.write([{ space: 'record', key: bytes('k'), value: new Uint8Array(100_000).fill(i) }])
+        await storage.write([
+          { space: 'record', key: bytes('k'), value: new Uint8Array(100_000).fill(i) }
+        ])
         assert.deepEqual(
           Array.from(storage.scan('record'), ({ key }) => text(key)),
           ['k']

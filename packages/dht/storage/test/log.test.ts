@@ -19,7 +19,8 @@ function inFolder(body: (folder: string) => Promise<void>): Promise<void> {
 /** A folder whose log has frames for the keys a to e, of which the database has none; as a killed process leaves it. */
 async function killed(folder: string): Promise<string> {
   const storage = await withLog(await openLmdbStorage({ folder }), folder)
-  for (const key of 'abcde') await storage.write([put(key, `value of ${key}`), put(key, key, 'index')])
+  for (const key of 'abcde')
+    await storage.write([put(key, `value of ${key}`), put(key, key, 'index')])
   const left = asKilled(folder, 'killed')
   await storage.close()
   return left
@@ -50,7 +51,11 @@ describe('the log', () => {
       assert.equal(scanned(storage, 'record'), 'k')
       const left = asKilled(folder, 'killed')
       rmSync(logOf(left))
-      await assert.rejects(openLmdbStorage({ folder: left }), { code: 'DAMAGED' }, 'the database lacks it')
+      await assert.rejects(
+        openLmdbStorage({ folder: left }),
+        { code: 'DAMAGED' },
+        'the database lacks it'
+      )
       await storage.close()
       assert.equal(existsSync(logOf(folder)), false)
       const again = await openLmdbStorage({ folder })
@@ -136,7 +141,13 @@ describe('a failed frame that an earlier release has left in the log', () => {
         const last = frameOf(log, 'in the last frame')
         const sequence = readFrame(log, last, salt)!.sequence + 1
         const failed = [remove('k')]
-        writeFrame(log.subarray(last + LOG_BLOCK_BYTES), frameLength(failed), salt, sequence, failed)
+        writeFrame(
+          log.subarray(last + LOG_BLOCK_BYTES),
+          frameLength(failed),
+          salt,
+          sequence,
+          failed
+        )
         writeFileSync(logOf(left), log)
 
         const again = await openLmdbStorage({ folder: left })
@@ -195,7 +206,10 @@ describe('a log that is damaged', () => {
       inFolder(async (folder) => {
         const left = await killed(folder)
         damage(logOf(left))
-        await assert.rejects(openLmdbStorage({ folder: left }), { code: 'DAMAGED', message: /--refill/ })
+        await assert.rejects(openLmdbStorage({ folder: left }), {
+          code: 'DAMAGED',
+          message: /--refill/
+        })
         await (await openLmdbStorage({ folder: left, replaceDamaged: true })).close()
         assert.equal(await found(left), '')
       }))

@@ -7,7 +7,12 @@ import { describe, it, type TestContext } from 'node:test'
 import { forReleaseIf } from '../../../../test/support/release.ts'
 import type { Engine } from '../src/engine.ts'
 import { StorageError } from '../src/errors.ts'
-import { LOG_BLOCK_BYTES, LOG_BLOCKING_BYTES, LOG_FRAME_MAX_BYTES, LOG_WAIT_MS } from '../src/limits.ts'
+import {
+  LOG_BLOCK_BYTES,
+  LOG_BLOCKING_BYTES,
+  LOG_FRAME_MAX_BYTES,
+  LOG_WAIT_MS
+} from '../src/limits.ts'
 import { type LmdbEngine, openLmdbEngine } from '../src/lmdb/engine.ts'
 import { createLogFile, openLogFile } from '../src/log/file.ts'
 import { createLoggedEngine } from '../src/log/logged-engine.ts'
@@ -64,7 +69,10 @@ async function failingDisk(t: TestContext): Promise<{ fails: boolean }> {
 describe('the log under random writes, checkpoints, failures and kills', () => {
   for (let seed = 1; seed <= 8; seed++)
     it(
-      forReleaseIf(seed > 4, `seed ${seed}: is at any time, and after any kill, what was acknowledged`),
+      forReleaseIf(
+        seed > 4,
+        `seed ${seed}: is at any time, and after any kill, what was acknowledged`
+      ),
       (t) =>
         withFolder(async (parent) => {
           t.mock.timers.enable({ apis: ['setTimeout'] })
@@ -75,7 +83,12 @@ describe('the log under random writes, checkpoints, failures and kills', () => {
 })
 
 /** Commits, great commits, checkpoints, failures, kills and reopenings, drawn from a seed, compared with a model after each. */
-async function live(seed: number, first: string, disk: { fails: boolean }, wait: () => void): Promise<void> {
+async function live(
+  seed: number,
+  first: string,
+  disk: { fails: boolean },
+  wait: () => void
+): Promise<void> {
   const below = draws(seed)
   const model = new Map<string, string>()
   let folder = first
@@ -88,7 +101,10 @@ async function live(seed: number, first: string, disk: { fails: boolean }, wait:
       await base.commitReserved(changes, note)
     }
     const reserve: LmdbEngine['reserve'] = async (demand) => room && base.reserve(demand)
-    const engine = await createLoggedEngine({ ...base, commitReserved, reserve }, join(folder, 'halley.log'))
+    const engine = await createLoggedEngine(
+      { ...base, commitReserved, reserve },
+      join(folder, 'halley.log')
+    )
     return withLog(createStorage(engine, ACTOR), folder)
   }
   const letGo = (): void => {
@@ -105,11 +121,14 @@ async function live(seed: number, first: string, disk: { fails: boolean }, wait:
     const action = below(10)
     if (action < 5) {
       const batch = Array.from({ length: 1 + below(30) }, () => drawnChange(below))
-      if (below(12) === 0) batch.push(put('great', `${step}`.repeat(LOG_FRAME_MAX_BYTES / 2), 'record'))
+      if (below(12) === 0)
+        batch.push(put('great', `${step}`.repeat(LOG_FRAME_MAX_BYTES / 2), 'record'))
       room = below(6) > 0
       const names = batch.map(({ space, key }) => `${space} ${text(key)}`)
       const isNew = (name = '', at = 0): boolean => !model.has(name) && names.indexOf(name) === at
-      const written = storage.write(batch.map((change, at) => ({ ...change, isNew: isNew(names[at], at) })))
+      const written = storage.write(
+        batch.map((change, at) => ({ ...change, isNew: isNew(names[at], at) }))
+      )
       // A commit below waits for the checkpoint.
       if (holds) setImmediate(letGo)
       await written
@@ -153,7 +172,10 @@ function compare(
     const expected = [...model]
       .filter(([name]) => name.startsWith(`${space} `))
       .sort(([a], [b]) => (a < b ? -1 : 1))
-    const found = [...storage.scan(space)].map(({ key, value }) => [`${space} ${text(key)}`, text(value)])
+    const found = [...storage.scan(space)].map(({ key, value }) => [
+      `${space} ${text(key)}`,
+      text(value)
+    ])
     assert.deepEqual(found, expected, when)
     assert.equal(storage.count(space), expected.length, when)
     const after = `k${below(60)}`
@@ -181,7 +203,9 @@ function compare(
 function drawnChange(below: (n: number) => number): Change {
   const space = SPACES[below(3)]!
   const key = `k${below(60)}`
-  return below(3) === 0 ? remove(key, space) : put(key, `${below(1_000)}`.repeat(1 + below(200)), space)
+  return below(3) === 0
+    ? remove(key, space)
+    : put(key, `${below(1_000)}`.repeat(1 + below(200)), space)
 }
 
 function draws(seed: number): (n: number) => number {
@@ -211,7 +235,9 @@ describe('a new key that is removed', () => {
       await storage.write([added('a'), added('b')])
       await storage.write([remove('a')])
       await storage.close()
-      const keys = checkpoint.mock.calls.flatMap((call) => call.arguments[0].map(({ key }) => text(key)))
+      const keys = checkpoint.mock.calls.flatMap((call) =>
+        call.arguments[0].map(({ key }) => text(key))
+      )
       assert.deepEqual([keys.includes('a'), keys.includes('b')], [false, true])
     }))
 
@@ -251,7 +277,8 @@ it(
       const blocking = t.mock.method(fs, 'writeSync')
       const blocked = async (count: number, bytes = LOG_BLOCK_BYTES): Promise<number> => {
         blocking.mock.resetCalls()
-        for (let left = count; left > 0; left--) await file.write(new Uint8Array(bytes), LOG_BLOCK_BYTES)
+        for (let left = count; left > 0; left--)
+          await file.write(new Uint8Array(bytes), LOG_BLOCK_BYTES)
         return blocking.mock.callCount()
       }
       assert.equal(await blocked(1), 0)

@@ -31,8 +31,16 @@ function drawn(keys: number, greatest: number): Change[] {
   if (length === 0) model.delete(key)
   else model.set(key, length)
   return [
-    { space: 'record', key: bytes(key), value: length === 0 ? null : new Uint8Array(length).fill(length) },
-    { space: 'index', key: bytes(`${key}/${length % 3}`), value: length === 0 ? null : bytes(key.repeat(4)) }
+    {
+      space: 'record',
+      key: bytes(key),
+      value: length === 0 ? null : new Uint8Array(length).fill(length)
+    },
+    {
+      space: 'index',
+      key: bytes(`${key}/${length % 3}`),
+      value: length === 0 ? null : bytes(key.repeat(4))
+    }
   ]
 }
 

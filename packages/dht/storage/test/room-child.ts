@@ -47,6 +47,8 @@ for (let round = 0; round < 8; round++) {
 await storage.close()
 
 const again = await openLmdbStorage({ folder, walk: true })
-const lost = [...acknowledged].filter(([key, length]) => again.read('record', bytes(key))?.length !== length)
+const lost = [...acknowledged].filter(
+  ([key, length]) => again.read('record', bytes(key))?.length !== length
+)
 await again.close()
 console.log(JSON.stringify({ refusals: [...refusals], lost: lost.map(([key]) => key), wentOn }))

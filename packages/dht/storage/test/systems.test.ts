@@ -88,7 +88,8 @@ it('a full disk is recognised by the name of the error, and a used-up quota by i
   assert.ok(isDiskFull(errorWith('ENOSPC', -4055)), 'Windows')
   assert.ok(isDiskFull(errorWith('EFBIG', -4036)), 'Windows')
   assert.ok(isDiskFull(errorWith('ENOSPC', -28)), 'Linux')
-  if (process.platform === 'linux') assert.ok(isDiskFull(errorWith('Unknown system error -122', -122)))
+  if (process.platform === 'linux')
+    assert.ok(isDiskFull(errorWith('Unknown system error -122', -122)))
   assert.ok(!isDiskFull(errorWith('EIO', -5)))
   assert.ok(!isDiskFull(new Error('other')))
 })
@@ -120,7 +121,9 @@ describe('a file that a virus scanner has open', () => {
         attempts++
         throw blocked('EIO')
       }
-      await assert.rejects(renameFile(join(folder, 'a'), join(folder, 'b'), rename), { code: 'EIO' })
+      await assert.rejects(renameFile(join(folder, 'a'), join(folder, 'b'), rename), {
+        code: 'EIO'
+      })
       assert.equal(attempts, 1)
     }))
 })

@@ -1,6 +1,14 @@
 // The witness tells a database that was overwritten with an older copy from one that was only touched, or that has crashed.
 import assert from 'node:assert/strict'
-import { chmodSync, copyFileSync, cpSync, readdirSync, renameSync, rmSync, utimesSync } from 'node:fs'
+import {
+  chmodSync,
+  copyFileSync,
+  cpSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  utimesSync
+} from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
@@ -26,18 +34,23 @@ async function use(folder: string, fails = false): Promise<string[]> {
   return reports
 }
 
-const witnessesIn = (folder: string) => readdirSync(folder).filter((name) => name.includes('witness'))
+const witnessesIn = (folder: string) =>
+  readdirSync(folder).filter((name) => name.includes('witness'))
 
 const RESTORES: Record<string, (copy: string, data: string) => void> = {
   'all files': (copy, data) => {
     for (const name of readdirSync(copy)) copyFileSync(join(copy, name), join(data, name))
   },
-  'only the database': (copy, data) => copyFileSync(join(copy, 'halley.mdb'), join(data, 'halley.mdb'))
+  'only the database': (copy, data) =>
+    copyFileSync(join(copy, 'halley.mdb'), join(data, 'halley.mdb'))
 }
 
 for (const [what, restore] of Object.entries(RESTORES))
   test(`an older copy of ${what} is noticed, until a start has dealt with it`, async (t) => {
-    const [data, copy] = ['data', 'copy'].map((name) => join(temporaryFolder(t), name)) as [string, string]
+    const [data, copy] = ['data', 'copy'].map((name) => join(temporaryFolder(t), name)) as [
+      string,
+      string
+    ]
     await use(data)
     cpSync(data, copy, { recursive: true })
     await use(data)
@@ -48,7 +61,10 @@ for (const [what, restore] of Object.entries(RESTORES))
   })
 
 test('a tool that also replaces the witness is noticed', async (t) => {
-  const [data, copy] = ['data', 'copy'].map((name) => join(temporaryFolder(t), name)) as [string, string]
+  const [data, copy] = ['data', 'copy'].map((name) => join(temporaryFolder(t), name)) as [
+    string,
+    string
+  ]
   await use(data)
   if (witnessesIn(data)[0]?.endsWith('-0'))
     return t.skip('this machine does not record when files are created')
@@ -87,7 +103,9 @@ test('the count does not keep a batch from using the reserve of a full disk', as
     { ...base, write: async (changes) => void written.push(...changes) },
     { folder, whenCopied: async () => {}, onFailure: assert.ifError }
   )
-  await storage.write([{ space: 'meta', key: Buffer.from('k'), value: Buffer.from('v'), usesReserve: true }])
+  await storage.write([
+    { space: 'meta', key: Buffer.from('k'), value: Buffer.from('v'), usesReserve: true }
+  ])
   await base.close()
   assert.deepEqual(
     written.map(({ usesReserve }) => usesReserve),

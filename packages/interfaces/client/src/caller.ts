@@ -12,7 +12,14 @@ import { checked, errorOf, foundOrNot, type HalleyError } from './errors.ts'
 import { areOfTwoUsers, type JwtSource, Jwts } from './jwt.ts'
 import type { States } from './states.ts'
 import { Queue } from './turns.ts'
-import { type Terms as Claims, type OwnerIntent, prove, proveOwner, type Signed, type User } from './user.ts'
+import {
+  type Terms as Claims,
+  type OwnerIntent,
+  prove,
+  proveOwner,
+  type Signed,
+  type User
+} from './user.ts'
 import { Watch, type Watched } from './watch.ts'
 
 /** In milliseconds: the longest that nodes wait for a later reply, and a margin in which they answer once the wait is over. */
@@ -69,7 +76,12 @@ export class Caller {
    * Sends a request in the name of the user.
    * @throws HalleyError unless the answer is a success, or NOT_FOUND
    */
-  async ask(http: HttpRequest, signed: Signed, given: RequestOptions, claims?: Claims): Promise<Reply> {
+  async ask(
+    http: HttpRequest,
+    signed: Signed,
+    given: RequestOptions,
+    claims?: Claims
+  ): Promise<Reply> {
     const limit = given.wait === undefined ? undefined : this.#limitWait(http, given)
     const terms = limit === undefined ? given : { ...given, signal: limit.signal }
     try {
@@ -115,7 +127,10 @@ export class Caller {
     const limitMs = Math.min(waitMs, LONGEST_WAIT_MS) + timeoutMs + WAIT_MARGIN_MS
     const late = new AbortController()
     const timer = setTimeout(() => late.abort(unknownOutcome(http)), limitMs)
-    return { timer, signal: signal === undefined ? late.signal : AbortSignal.any([signal, late.signal]) }
+    return {
+      timer,
+      signal: signal === undefined ? late.signal : AbortSignal.any([signal, late.signal])
+    }
   }
 
   async #askSigned(
@@ -139,13 +154,19 @@ export class Caller {
   }
 
   /** If the JWT has expired, the request is sent once more with a fresh one, unless that is another user's. */
-  async #askWithJwt(jwts: Jwts, http: HttpRequest, key: string, terms: RequestOptions): Promise<Reply> {
+  async #askWithJwt(
+    jwts: Jwts,
+    http: HttpRequest,
+    key: string,
+    terms: RequestOptions
+  ): Promise<Reply> {
     const leftMs = countdown(terms)
     const headersOf = (jwt: Promise<string | undefined>): Promise<Headers> =>
       jwt.then((text) => (text === undefined ? undefined : { 'halley-jwt': text }))
     const first = jwts.get(false, leftMs(), terms.signal)
     const reply = await this.#send(http, key, headersOf(first), terms, leftMs)
-    if (reply.status !== 403 || errorOf(reply).code !== 'JWT_EXPIRED' || !jwts.isRenewable) return reply
+    if (reply.status !== 403 || errorOf(reply).code !== 'JWT_EXPIRED' || !jwts.isRenewable)
+      return reply
     const fresh = jwts.get(true, leftMs(), terms.signal)
     if (areOfTwoUsers(await first, await fresh)) return reply
     return this.#send(http, key, headersOf(fresh), terms, leftMs)
@@ -172,7 +193,8 @@ export class Caller {
 
   /** The cluster names to sign for (the claim `aud`). Undefined if the node has only just started. */
   #namesOfCluster(): Promise<Claims['aud']> {
-    if (this.#audience !== undefined && steadyMs() < this.#audience.untilMs) return this.#audience.names
+    if (this.#audience !== undefined && steadyMs() < this.#audience.untilMs)
+      return this.#audience.names
     const terms = { isRepeatable: true, timeoutMs: this.#init.timeoutMs, signal: undefined }
     const names = this.#init.connection
       .ask({ method: 'GET', path: '/v1/hello' }, terms)

@@ -82,7 +82,15 @@ export class Client extends KeySpace {
   readonly #caller: Caller
   readonly #jwts: Jwts | undefined
 
-  constructor({ nodes = ownServer(), token, user, jwt, cluster, memory, timeoutMs = 10_000 }: ClientOptions) {
+  constructor({
+    nodes = ownServer(),
+    token,
+    user,
+    jwt,
+    cluster,
+    memory,
+    timeoutMs = 10_000
+  }: ClientOptions) {
     const addresses = [nodes].flat().map(addressOf)
     if (addresses.length === 0)
       throw new HalleyError('REQUEST_INVALID', 'a client needs the address of a node')
@@ -101,7 +109,12 @@ export class Client extends KeySpace {
     const distinct = oneForEach.filter((_, at) => addresses.indexOf(addresses[at] as string) === at)
     // Rotate the list to start at the randomly preferred node, so that clients spread over the nodes.
     distinct.push(...distinct.splice(0, hedging.preferred))
-    this.owned = new OwnedKeys(sourceAt(connection), { user, memory }, undefined, distinct.map(sourceAt))
+    this.owned = new OwnedKeys(
+      sourceAt(connection),
+      { user, memory },
+      undefined,
+      distinct.map(sourceAt)
+    )
     this.#instances = new Instances({ ...common, connection: hedging })
     this.#rooms = new Rooms(hedging, common)
     this.#connections = [connection, hedging]
@@ -109,7 +122,8 @@ export class Client extends KeySpace {
     this.#init = { ...common, connection }
     this.#caller = new Caller(this.#init)
     this.#jwts = Jwts.of(jwt)
-    for (const owner of [this, this.#instances]) Object.defineProperty(owner, JWTS, { value: this.#jwts })
+    for (const owner of [this, this.#instances])
+      Object.defineProperty(owner, JWTS, { value: this.#jwts })
   }
 
   /**
@@ -166,7 +180,9 @@ export class Client extends KeySpace {
     const terms = { isRepeatable: true, timeoutMs: this.#init.timeoutMs, signal: undefined }
     const reply = await this.#caller.ask({ method: 'GET', path: '/v1/user' }, signed, terms)
     const { user, claims } = checked(reply).body
-    return typeof user === 'string' ? { user, claims: fromJson(claims) as Record<string, Value> } : {}
+    return typeof user === 'string'
+      ? { user, claims: fromJson(claims) as Record<string, Value> }
+      : {}
   }
 
   /** Calls the listener when the function `jwt` begins to name another user, or none. Returns a function that removes it. */
@@ -193,7 +209,8 @@ function ownServer(): string {
 
 function addressOf(text: string): string {
   const url = URL.parse(/^\w+:\/\//.test(text) ? text : `http://${text}`)
-  if (url !== null && /^https?:$/.test(url.protocol)) return url.origin + url.pathname.replace(/\/+$/, '')
+  if (url !== null && /^https?:$/.test(url.protocol))
+    return url.origin + url.pathname.replace(/\/+$/, '')
   throw new HalleyError(
     'REQUEST_INVALID',
     `${JSON.stringify(text)} is not the address of a node, such as http://127.0.0.1:7070`

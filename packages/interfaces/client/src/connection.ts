@@ -283,8 +283,12 @@ export class Connection implements Transport {
     } else {
       // Only the object's own answer to a request with an id settles what earlier attempts did. Without an id, a node judges each attempt by itself.
       const isUnsettled =
-        (request.mayHaveRun || request.mayAppear) && !(hasId && isVerdict(reply)) && code !== 'NOT_FOUND'
-      request.done((isUnsettled || isUndecided) && mayAct(request.http, request) ? inDoubt(error) : reply)
+        (request.mayHaveRun || request.mayAppear) &&
+        !(hasId && isVerdict(reply)) &&
+        code !== 'NOT_FOUND'
+      request.done(
+        (isUnsettled || isUndecided) && mayAct(request.http, request) ? inDoubt(error) : reply
+      )
     }
   }
 
@@ -315,12 +319,18 @@ export class Connection implements Transport {
     if (this.#failures % this.#nodes.length === 0)
       this.#connectMs =
         nowMs +
-        Math.max(jitteredBackoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS)), retryAfterMs(error) * Math.random())
+        Math.max(
+          jitteredBackoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS)),
+          retryAfterMs(error) * Math.random()
+        )
     for (const request of link.sent.values()) {
       request.mayHaveRun ||= !NEVER_OPENED.test(error.code)
       if (isFinal)
         request.done(
-          withOutcome(request, new HalleyError(error.code, error.message, error.details, error.cause))
+          withOutcome(
+            request,
+            new HalleyError(error.code, error.message, error.details, error.cause)
+          )
         )
       else if (isSafeToRetry(request)) {
         request.error = unknownOutcome(request.http)
@@ -386,7 +396,10 @@ function isSafeToRetry({ isRepeatable, idempotencyKey }: Request): boolean {
 function lastError(request: Request, error: HalleyError): HalleyError {
   const { http, mayHaveRun } = request
   if (mayHaveRun && http.method !== 'GET') return unknownOutcome(http)
-  return withOutcome(request, new HalleyError(error.code, error.message, error.details, error.cause))
+  return withOutcome(
+    request,
+    new HalleyError(error.code, error.message, error.details, error.cause)
+  )
 }
 
 /** Marks the error with an unknown outcome if an attempt may have taken effect. */
@@ -404,7 +417,10 @@ export function isVerdict(reply: Reply): boolean {
   const { code, details } = errorOf(reply)
   if ([409, 412, 422].includes(reply.status) || 'method' in details) return true
   // A gateway also refuses values that are invalid or too large, but then it names no handler.
-  return /^(REFUSED|NOT_FOUND)$/.test(code) || ([400, 413].includes(reply.status) && 'handler' in details)
+  return (
+    /^(REFUSED|NOT_FOUND)$/.test(code) ||
+    ([400, 413].includes(reply.status) && 'handler' in details)
+  )
 }
 
 export function clientClosed(): HalleyError {

@@ -21,7 +21,8 @@ export const CLIENT_ERRORS = {
   },
   JWT_UNAVAILABLE: {
     means: 'the function `jwt` has failed, so watches and joins wait until it works again',
-    advice: 'Let the user sign in again. While nobody is signed in, the function should return nothing.'
+    advice:
+      'Let the user sign in again. While nobody is signed in, the function should return nothing.'
   },
   NODE_UNREACHABLE: {
     means: 'none of the nodes that the client knows answers; details: node',
@@ -35,7 +36,8 @@ export const CLIENT_ERRORS = {
   STEPPED_BACK: {
     means:
       'the nodes show an earlier state of an owned key than this client has seen: they are lying, have lost copies, or are cut off',
-    advice: 'Try again later, or ask another node. To accept the earlier state, call `owned.forget(key)`.'
+    advice:
+      'Try again later, or ask another node. To accept the earlier state, call `owned.forget(key)`.'
   },
   EDIT_LOST: {
     means:
@@ -107,7 +109,11 @@ export function retryAfterMs({ details }: Pick<Failed, 'details'>): number {
 export function inDoubt<T>(error: T): T | HalleyError {
   const details = { ...Object(error).details, outcome: 'unknown' }
   if (Object.isExtensible(error) && Reflect.set(error as object, 'details', details)) return error
-  return new HalleyError('TIMEOUT', `the request was aborted, and may still take effect: ${error}`, details)
+  return new HalleyError(
+    'TIMEOUT',
+    `the request was aborted, and may still take effect: ${error}`,
+    details
+  )
 }
 
 /** @throws HalleyError if the answer is an error */

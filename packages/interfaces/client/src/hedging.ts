@@ -134,7 +134,8 @@ class Call {
   /** Sets the deadline. That of a call moves while the calls in front of it keep running. */
   #expireIn(ms: number): void {
     const expire = () => {
-      const leftMs = (this.#terms.turn?.queue.progressMs ?? -Infinity) + this.#nodes.retryMs - steadyMs()
+      const leftMs =
+        (this.#terms.turn?.queue.progressMs ?? -Infinity) + this.#nodes.retryMs - steadyMs()
       if (leftMs > 0) this.#expireIn(leftMs)
       else this.#giveUp()
     }
@@ -154,7 +155,8 @@ class Call {
       this.#failures = 0
       this.#next = this.#nodes.preferred
       clearTimeout(this.#timer)
-      if (this.#attempts.size === 0 || (this.#isHedged && !this.#attempts.has(this.#next))) this.#send()
+      if (this.#attempts.size === 0 || (this.#isHedged && !this.#attempts.has(this.#next)))
+        this.#send()
       else if (this.#isHedged) this.#sendIn(HEDGE_MS)
     }
   }
@@ -168,7 +170,11 @@ class Call {
 
   /** A watch and a wait for a later reply have no timeout here. They belong to one connection, and are never hedged. */
   get #isHedged(): boolean {
-    return this.#terms.timeoutMs < Infinity && this.#nodes.connections.length > 1 && !this.#terms.isUnhedged
+    return (
+      this.#terms.timeoutMs < Infinity &&
+      this.#nodes.connections.length > 1 &&
+      !this.#terms.isUnhedged
+    )
   }
 
   /** Ends the request without waiting for a node's answer. */
@@ -177,7 +183,10 @@ class Call {
   }
 
   get #mayHaveArrived(): boolean {
-    return this.#mayHaveRun || [...this.#attempts.keys()].some((at) => this.#nodes.connections[at]?.isOpen)
+    return (
+      this.#mayHaveRun ||
+      [...this.#attempts.keys()].some((at) => this.#nodes.connections[at]?.isOpen)
+    )
   }
 
   #fail(error: unknown): void {
@@ -292,7 +301,8 @@ class Call {
       // Nodes do not record these failures, so another attempt may still succeed.
       const isUnrecorded = isAboutCaller(error) || outcome.status === 500 || outcome.status === 507
       if (isUnrecorded && this.#isInDoubt) return this.#giveUp(error)
-      const isUnsettled = effectOf(error) === 'unknown' || (this.#mayHaveArrived && !isVerdict(outcome))
+      const isUnsettled =
+        effectOf(error) === 'unknown' || (this.#mayHaveArrived && !isVerdict(outcome))
       if (isUnsettled && mayAct(this.#http, this.#terms)) return this.#fail(inDoubt(error))
     }
     // Nodes keep no receipt for a first attempt of a call or a get that changes nothing. Another attempt may then have changed something, and its
@@ -322,11 +332,15 @@ class Call {
     this.#firstFailureMs ??= steadyMs()
     const { timeoutMs, onPart } = this.#terms
     const isOverdue =
-      timeoutMs === Infinity && onPart === undefined && steadyMs() - this.#firstFailureMs > nodes.retryMs
+      timeoutMs === Infinity &&
+      onPart === undefined &&
+      steadyMs() - this.#firstFailureMs > nodes.retryMs
     if (isOverdue) return this.#giveUp()
     // All nodes are tried without delay, and then again with backoff.
     const rounds = ++this.#failures / count
-    const pauseMs = Number.isInteger(rounds) ? jitteredBackoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS)) : 0
+    const pauseMs = Number.isInteger(rounds)
+      ? jitteredBackoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS))
+      : 0
     this.#sendIn(Math.max(pauseMs, error.code === 'BUSY' ? retryAfterMs(error) : 0))
   }
 
@@ -337,7 +351,8 @@ class Call {
     if (this.#http.path.startsWith(QUERIES_PATH))
       return this.#fail(reason ?? new HalleyError('TIMEOUT', 'no node answered the query in time'))
     if (reason?.details.outcome !== undefined) return this.#fail(reason)
-    if (reason === undefined || !isAboutCluster(reason)) return this.#fail(unknownOutcome(this.#http))
+    if (reason === undefined || !isAboutCluster(reason))
+      return this.#fail(unknownOutcome(this.#http))
     const code = causeOf(reason) === 'leader' ? reason.code : 'TIMEOUT'
     const message = `one attempt got no answer, and may still take effect; another one failed: ${reason.message}`
     this.#fail(new HalleyError(code, message, { ...reason.details, outcome: 'unknown' }))
@@ -356,7 +371,9 @@ class Call {
 /** Whether an error should be reported instead of an earlier one. Why a connection fails is known only after some attempts (diagnosis.ts). */
 function saysMore(error: HalleyError, earlier: HalleyError): boolean {
   if (isAboutCluster(error)) return true
-  return error.cause !== undefined && !isAboutCluster(earlier) && earlier.details.outcome === undefined
+  return (
+    error.cause !== undefined && !isAboutCluster(earlier) && earlier.details.outcome === undefined
+  )
 }
 
 /** Whether the error says more than that one node is gone. */
@@ -374,7 +391,12 @@ function ownError(reply: Reply): HalleyError | undefined {
 function unsent(failure: HalleyError | undefined): HalleyError {
   if (failure === undefined) return new HalleyError('NODE_UNREACHABLE', 'no node answers')
   const { code, message, cause } = failure
-  return new HalleyError(code, `the call was not sent, because an earlier one failed: ${message}`, {}, cause)
+  return new HalleyError(
+    code,
+    `the call was not sent, because an earlier one failed: ${message}`,
+    {},
+    cause
+  )
 }
 
 function isLeaderless(reply: Reply): boolean {

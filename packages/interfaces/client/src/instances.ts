@@ -34,7 +34,8 @@ export class Instances {
     return remote(
       {
         call: async (method, args) => this.#call(name, requestOf(name, id, method, args), options),
-        watch: (method, args) => this.#watch(() => requestOf(name, id, method, args), options.signal)
+        watch: (method, args) =>
+          this.#watch(() => requestOf(name, id, method, args), options.signal)
       },
       { client: this, names: ['object', name, id] }
     )
@@ -75,9 +76,13 @@ export class Instances {
     { path, query, body, signed }: CallRequest,
     { wait, signal }: ObjectOptions
   ): Promise<unknown> {
-    const target = withQuery(path, { ...query, wait: typeof wait === 'number' ? `${wait}ms` : wait })
+    const target = withQuery(path, {
+      ...query,
+      wait: typeof wait === 'number' ? `${wait}ms` : wait
+    })
     // A call with `wait` is not numbered. It may be open for minutes, and would keep the client from telling nodes to drop the answers to later calls.
-    const numbered = wait === undefined && this.#numbered.has(name) ? this.#session?.begin() : undefined
+    const numbered =
+      wait === undefined && this.#numbered.has(name) ? this.#session?.begin() : undefined
     const terms = {
       isRepeatable: false,
       isUnhedged: this.#alwaysWritable.has(name),
@@ -95,7 +100,10 @@ export class Instances {
     }
     if (reply.headers?.['halley-sessions'] === undefined) this.#numbered.delete(name)
     else this.#numbered.add(name)
-    const result = decoded(() => resultOf(reply.status === 200 ? reply.body.value : undefined), true)
+    const result = decoded(
+      () => resultOf(reply.status === 200 ? reply.body.value : undefined),
+      true
+    )
     if (reply.body.revision === undefined) this.#alwaysWritable.add(name)
     else this.#alwaysWritable.delete(name)
     return result
@@ -134,7 +142,8 @@ export function requestOf(
     method,
     ...markUndefined(body.map((json, index) => (args[index] === undefined ? undefined : json)))
   ]
-  const [base, parts] = id === QUERIES ? [QUERIES_PATH, [name, method]] : [CLASSES_PATH, [name, id, method]]
+  const [base, parts] =
+    id === QUERIES ? [QUERIES_PATH, [name, method]] : [CLASSES_PATH, [name, id, method]]
   const path = base + parts.map(encodeURIComponent).join('/')
   const query = absent.length === 0 ? {} : { undefined: absent.join() }
   return { path, query, body, signed: { op: 'get', key, payload } as const }

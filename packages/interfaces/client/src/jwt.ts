@@ -116,7 +116,9 @@ function subjectOf(jwt: string | undefined): string | undefined {
 export function identityOf(jwt: string | undefined): string {
   if (jwt === undefined) return ''
   try {
-    return new TextDecoder().decode(fromBase64Url(jwt.split('.')[1] ?? '?')).replace(VOLATILE_CLAIMS, '')
+    return new TextDecoder()
+      .decode(fromBase64Url(jwt.split('.')[1] ?? '?'))
+      .replace(VOLATILE_CLAIMS, '')
   } catch {
     // The JWT is malformed. The node will say what is wrong with it.
     return String(jwt)
@@ -128,7 +130,9 @@ function inTime<T>(result: Promise<T>, ms: number, signal: AbortSignal | undefin
   const { promise, resolve, reject } = Promise.withResolvers<T>()
   const abort = () => reject(signal?.reason)
   const late = () =>
-    reject(new HalleyError('TIMEOUT', 'the function `jwt` did not return in time; nothing was done'))
+    reject(
+      new HalleyError('TIMEOUT', 'the function `jwt` did not return in time; nothing was done')
+    )
   // A longer timer would overflow, and fire at once.
   const timer = ms < 2 ** 31 ? setTimeout(late, ms) : undefined
   if (signal?.aborted) abort()

@@ -6,8 +6,22 @@
 import { steadyMs } from '@halley/clock'
 import { asConflict, conflictAt } from '@halley/model/conflict'
 import { Caller, type CallerInit } from './caller.ts'
-import { type HttpRequest, type Reply, type RequestOptions, type Transport, withQuery } from './connection.ts'
-import { checked, decoded, errorOf, foundOrNot, HalleyError, inDoubt, invalidAnswer } from './errors.ts'
+import {
+  type HttpRequest,
+  type Reply,
+  type RequestOptions,
+  type Transport,
+  withQuery
+} from './connection.ts'
+import {
+  checked,
+  decoded,
+  errorOf,
+  foundOrNot,
+  HalleyError,
+  inDoubt,
+  invalidAnswer
+} from './errors.ts'
 import { checkCode, checkKey, warnOfCode } from './limits.ts'
 import { checkOptions } from './options.ts'
 import type {
@@ -52,7 +66,10 @@ export class KeySpace {
   }
 
   /** Gets an object: the answer of its `onGet`, or its state. If there is none, `found` is false. */
-  async get<T = Value, P = Value>(key: string, options: GetOptions<Sent<P>> = {}): Promise<GetResult<T>> {
+  async get<T = Value, P = Value>(
+    key: string,
+    options: GetOptions<Sent<P>> = {}
+  ): Promise<GetResult<T>> {
     checkOptions('get', options)
     const { pin, ownedBy, wait, signal, repeatable = false } = options
     const payload = payloadOf(options)
@@ -85,7 +102,8 @@ export class KeySpace {
       if (!isInDoubt || this.#isOrdered || steadyMs() >= endMs) throw error
       // If the inspection fails too, the get is still in doubt.
       const inspected = await this.#inspect(key, signal, endMs - steadyMs()).catch(() => undefined)
-      if (!inspected || inspected.versions.some(({ handlers }) => handlers.includes('onGet'))) throw error
+      if (!inspected || inspected.versions.some(({ handlers }) => handlers.includes('onGet')))
+        throw error
       reply = await ask(true)
     }
     const context = contextOf(reply)
@@ -106,7 +124,11 @@ export class KeySpace {
       const { pin, ownedBy } = options
       const payload = payloadOf(options)
       const path = this.#pathOf(key, { payload, ownedBy }, '/watch')
-      return { path, headers: headersOf({ pin }), signed: this.#marked({ op: 'get', key, payload, pin }) }
+      return {
+        path,
+        headers: headersOf({ pin }),
+        signed: this.#marked({ op: 'get', key, payload, pin })
+      }
     }
     return this.#caller.watch<Change<T>>({
       request,
@@ -123,7 +145,11 @@ export class KeySpace {
   }
 
   /** Sets a value, whatever was there before. An object with code takes it only with `update`, as for a put. */
-  async set<T = Value>(key: string, value: Sent<T>, options: SetOptions = {}): Promise<WriteResult> {
+  async set<T = Value>(
+    key: string,
+    value: Sent<T>,
+    options: SetOptions = {}
+  ): Promise<WriteResult> {
     checkOptions('set', options)
     return this.#store(key, { ...options, value }, 'set')
   }
@@ -178,7 +204,12 @@ export class KeySpace {
     // The conditions of the write. They go into the headers, and the signature covers them too.
     const bound = { context, pin, ifMatch, ifNoneMatch }
     const owned = options.owned || ownerKey !== undefined || undefined
-    const path = this.#pathOf(key, { payload, ownedBy, owned, force: options.force === true || undefined })
+    const path = this.#pathOf(key, {
+      payload,
+      ownedBy,
+      owned,
+      force: options.force === true || undefined
+    })
     const signed = this.#marked({ op: 'delete', key, payload, ...bound })
     const proof = ownerKey && (await this.#caller.asOwner(ownerKey, signed, {}))
     const http = { method: 'DELETE', path, headers: { ...headersOf(bound), ...proof } } as const
@@ -211,7 +242,8 @@ export class KeySpace {
       handTo,
       ...claims
     } = rest
-    const isOwners = owned || adopt || handTo !== undefined || (ownerKey !== undefined && code !== undefined)
+    const isOwners =
+      owned || adopt || handTo !== undefined || (ownerKey !== undefined && code !== undefined)
     const owners = {
       ownedBy,
       owned: isOwners || undefined,
@@ -249,7 +281,11 @@ export class KeySpace {
     return { isRepeatable, idempotencyKey, timeoutMs: this.#timeoutMs, signal }
   }
 
-  #pathOf(key: string, { payload, ...query }: Readonly<Record<string, unknown>> = {}, rest = ''): string {
+  #pathOf(
+    key: string,
+    { payload, ...query }: Readonly<Record<string, unknown>> = {},
+    rest = ''
+  ): string {
     checkKey(key)
     const path = `/v1/${this.#isOrdered ? 'ordered' : 'objects'}/${encodeURIComponent(key)}${rest}`
     return withQuery(path, { ...query, payload: JSON.stringify(payload) })
@@ -259,9 +295,15 @@ export class KeySpace {
     return this.#idPrefix + (this.#calls++).toString(36)
   }
 
-  async #inspect(key: string, signal: AbortSignal | undefined, timeoutMs: number): Promise<Inspected> {
+  async #inspect(
+    key: string,
+    signal: AbortSignal | undefined,
+    timeoutMs: number
+  ): Promise<Inspected> {
     const http = { method: 'GET', path: this.#pathOf(key, {}, '/inspect') } as const
-    const reply = foundOrNot(await this.#connection.ask(http, { isRepeatable: true, timeoutMs, signal }))
+    const reply = foundOrNot(
+      await this.#connection.ask(http, { isRepeatable: true, timeoutMs, signal })
+    )
     const inspected = reply.status === 404 ? { versions: [] } : (reply.body as unknown as Inspected)
     const { versions, quorum = { n: 1, r: 1, w: 1 } } = inspected
     const isWhole =
@@ -279,7 +321,8 @@ export class KeySpace {
 
 function resultOf(reply: Reply): WriteResult {
   const { value, ...written } = reply.body
-  if (!Array.isArray(written.versions)) throw inDoubt(invalidAnswer('it does not say what was written'))
+  if (!Array.isArray(written.versions))
+    throw inDoubt(invalidAnswer('it does not say what was written'))
   const answered = value === undefined ? {} : { value: decoded(() => fromJson(value), true) }
   return { ...(written as unknown as WriteResult), ...answered, context: contextOf(reply) }
 }
@@ -296,7 +339,8 @@ function stateOf<T>(body: Reply['body'], context: string): GetResult<T> {
     ...rest
   } = body as unknown as Change<unknown>
   if (typeof found !== 'boolean') throw invalidAnswer('it does not say whether there is an object')
-  if (!found) return { found, context, ...(rest.revision !== undefined && { revision: rest.revision }) }
+  if (!found)
+    return { found, context, ...(rest.revision !== undefined && { revision: rest.revision }) }
   const all = siblings?.map((one) => ({ ...one, value: fromJson(one.value) as T }))
   const last = all?.at(-1) ?? { value: fromJson(value) as T }
   if (last.value === undefined) throw invalidAnswer('it has no value')

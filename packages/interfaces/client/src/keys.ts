@@ -85,7 +85,13 @@ async function withFallback<T>(
 }
 
 async function nativeSigner(subtle: typeof crypto.subtle, x: string, d: string): Promise<Signer> {
-  const key = await subtle.importKey('jwk', { kty: 'OKP', crv: 'Ed25519', x, d }, 'Ed25519', false, ['sign'])
+  const key = await subtle.importKey(
+    'jwk',
+    { kty: 'OKP', crv: 'Ed25519', x, d },
+    'Ed25519',
+    false,
+    ['sign']
+  )
   return {
     hash: async (data) => new Uint8Array(await subtle.digest('SHA-256', data)),
     sign: async (data) => new Uint8Array(await subtle.sign('Ed25519', key, data))

@@ -42,10 +42,14 @@ export function checkText(text: string, what: keyof typeof LIMITS, code: string)
 export function checkBytes(used: number, what: keyof typeof LIMITS, code: string): void {
   const allowed = LIMITS[what]
   if (used > allowed)
-    throw new HalleyError(code, `the ${what} takes at least ${used} bytes; at most ${allowed} are allowed`, {
-      used,
-      allowed
-    })
+    throw new HalleyError(
+      code,
+      `the ${what} takes at least ${used} bytes; at most ${allowed} are allowed`,
+      {
+        used,
+        allowed
+      }
+    )
 }
 
 /** @throws HalleyError CODE_TOO_LARGE */
@@ -57,6 +61,8 @@ export function checkCode(code: string): void {
 export function warnOfCode(warnings: unknown): void {
   const messages = Array.isArray(warnings) ? warnings.map((warning) => warning?.message) : []
   warn(
-    messages.flatMap((text) => (typeof text === 'string' ? text.slice(0, KiB).replace(/\p{C}/gu, ' ') : []))
+    messages.flatMap((text) =>
+      typeof text === 'string' ? text.slice(0, KiB).replace(/\p{C}/gu, ' ') : []
+    )
   )
 }

@@ -230,12 +230,14 @@ export class Link<Request extends LinkRequestOptions> {
     if (this.#isClosed) return
     this.#isClosed = true
     this.isOpen = false
-    const unreachable = (why: string) => this.#events.closed(new HalleyError('NODE_UNREACHABLE', why), false)
+    const unreachable = (why: string) =>
+      this.#events.closed(new HalleyError('NODE_UNREACHABLE', why), false)
     const reason = this.#reason
     if (reason === undefined) return unreachable(`the connection to ${this.#node} failed`)
     const error = errorOf(reason)
     // A protocol error belongs to this connection, so the next one may work.
-    if (reason.status <= 400) return unreachable(`${this.#node} closed the connection: ${error.message}`)
+    if (reason.status <= 400)
+      return unreachable(`${this.#node} closed the connection: ${error.message}`)
     this.#events.closed(error, reason.status < 500 && reason.status !== 429)
   }
 }
@@ -248,7 +250,8 @@ function parseReply(text: string): (Reply & { readonly id?: number }) | undefine
       Number.isInteger(status) &&
       [headers, body].every((part) => typeof part === 'object' && part !== null) &&
       Object.values(headers).every((value) => typeof value === 'string') &&
-      (status < 400 || [body.error.code, body.error.message].every((part) => typeof part === 'string'))
+      (status < 400 ||
+        [body.error.code, body.error.message].every((part) => typeof part === 'string'))
     return isWhole ? { id, status, headers, body, ...(more && { more: true }) } : undefined
   } catch {
     return undefined

@@ -8,7 +8,14 @@ import type * as Types from './types.ts'
 const EXPECTED = { signal: true, pin: true, ownedBy: true } as const
 const CONDITIONAL = { ...EXPECTED, repeatable: true, ifMatch: true, ifNoneMatch: true } as const
 const WRITE = { ...CONDITIONAL, update: true, ifAbsent: true } as const
-const CODE = { code: true, signature: true, ownerKey: true, owned: true, handTo: true, adopt: true } as const
+const CODE = {
+  code: true,
+  signature: true,
+  ownerKey: true,
+  owned: true,
+  handTo: true,
+  adopt: true
+} as const
 const KEPT = { n: true, r: true, w: true, ttl: true } as const
 
 const METHODS = {
@@ -20,7 +27,13 @@ const METHODS = {
     ownCopy: true
   } satisfies OptionNames<Types.GetOptions>,
   watch: { ...EXPECTED, payload: true } satisfies OptionNames<Types.WatchOptions>,
-  put: { ...WRITE, ...KEPT, ...CODE, value: true, context: true } satisfies OptionNames<Types.PutOptions>,
+  put: {
+    ...WRITE,
+    ...KEPT,
+    ...CODE,
+    value: true,
+    context: true
+  } satisfies OptionNames<Types.PutOptions>,
   set: { ...WRITE, ...KEPT } satisfies OptionNames<Types.SetOptions>,
   deploy: { ...WRITE, ...CODE, dryRun: true } satisfies OptionNames<Types.DeployOptions>,
   update: { ...KEPT, signal: true } satisfies OptionNames<Types.UpdateOptions>,

@@ -157,7 +157,12 @@ class Joins implements RoomTransport {
     this.leaving = leaving
   }
 
-  join(presence: unknown, hear: (update: RoomUpdate) => void, dropCalls: () => void, waits?: true): RoomLink {
+  join(
+    presence: unknown,
+    hear: (update: RoomUpdate) => void,
+    dropCalls: () => void,
+    waits?: true
+  ): RoomLink {
     const target = this.#target
     if (target.calls.isClosed) target.calls = new RoomCalls(target.init, target.name, target.id)
     return new Joined(this.#gateways[this.#at] as Gateway, target, presence, {
@@ -194,18 +199,26 @@ class Joins implements RoomTransport {
     const isOfClass = error instanceof HalleyError && error.details.method !== undefined
     const askedMs = error instanceof HalleyError ? retryAfterMs(error) : 0
     // Jitter keeps the clients that a node has turned away from returning together.
-    this.#busyUntil.set(this.#at, steadyMs() + askedMs + Math.random() * Math.min(askedMs, JITTER_MS))
+    this.#busyUntil.set(
+      this.#at,
+      steadyMs() + askedMs + Math.random() * Math.min(askedMs, JITTER_MS)
+    )
     if (reason !== 'expired' && !isOfClass) this.#at = this.#nextNode()
     // After a refusal, or a repeated failure that the next node will not cure (as it may if the recovery is `now`), the pause depends on the error.
     // It ends early if the user differs from `login`, or an expired JWT is renewed. If the function `jwt` has failed, any result of it ends the pause.
-    if (error !== undefined && (reason === 'refused' || (failures > 0 && recoveryOf(error) !== 'now'))) {
+    if (
+      error !== undefined &&
+      (reason === 'refused' || (failures > 0 && recoveryOf(error) !== 'now'))
+    ) {
       const login = error.code === 'JWT_UNAVAILABLE' ? { identity: undefined } : this.#sent
       await pauseAfter({ error, failures, jwts, login }, ending)
     } else {
       // All nodes are tried without delay, and then again with backoff.
       const rounds = Math.floor(failures / length)
       const pauseMs =
-        failures > 0 && failures % length === 0 ? jitteredBackoffMs(Math.min(rounds, BACKOFF_ROUNDS)) : 0
+        failures > 0 && failures % length === 0
+          ? jitteredBackoffMs(Math.min(rounds, BACKOFF_ROUNDS))
+          : 0
       await sleep(Math.max(pauseMs, this.#busyMs(this.#at)), ending)
     }
     return !init.closed.aborted
@@ -271,7 +284,8 @@ class Joined implements RoomLink {
   emit(method: string, args: readonly unknown[]): void {
     const { body, query } = requestOf(this.#target.name, this.#target.id, method, args)
     const absent = query.undefined?.split(',').map(Number)
-    if (!this.#channel?.isCongested()) this.#send({ emit: { method, args: body, undefined: absent } })
+    if (!this.#channel?.isCongested())
+      this.#send({ emit: { method, args: body, undefined: absent } })
   }
 
   leave(): void {
@@ -282,12 +296,16 @@ class Joined implements RoomLink {
 
   async #run(): Promise<Left> {
     const { init, jwts, name, id, request, session, after } = this.#target
-    const path = withQuery(`/v1/rooms/${encodeURIComponent(name)}/${encodeURIComponent(id)}`, request.query)
+    const path = withQuery(
+      `/v1/rooms/${encodeURIComponent(name)}/${encodeURIComponent(id)}`,
+      request.query
+    )
     const { waits } = this.#listener
     const body = { args: request.body, presence: this.#presence, session, waits }
     const http = { method: 'POST', path, body } as const
     if (after !== undefined) await after
-    const late = () => !this.#hasJoined && !waits && this.#end('TIMEOUT', 'the node did not answer the join')
+    const late = () =>
+      !this.#hasJoined && !waits && this.#end('TIMEOUT', 'the node did not answer the join')
     const deadline = setTimeout(late, Math.min(init.timeoutMs, 2 ** 30))
     const ticking = setInterval(() => this.#tick(), TICK_MS)
     const unfollow = jwts?.follow(() => this.#followUser())
@@ -342,7 +360,9 @@ class Joined implements RoomLink {
         if (update.type !== 'left') this.#listener.hear(update)
       }
     } catch (error) {
-      this.#ending.abort(error instanceof HalleyError ? error : invalidAnswer((error as Error).message))
+      this.#ending.abort(
+        error instanceof HalleyError ? error : invalidAnswer((error as Error).message)
+      )
     }
   }
 
@@ -401,7 +421,8 @@ function updatesOf({ body }: Reply): RoomUpdate[] {
           ? { ...json, error: errorOf({ body: json }) }
           : fromJson(json)
       ) as RoomUpdate
-      if (!isWellFormed(update)) throw invalidAnswer(`an update of the type ${update.type} is malformed`)
+      if (!isWellFormed(update))
+        throw invalidAnswer(`an update of the type ${update.type} is malformed`)
       return update
     })
   )
@@ -410,7 +431,8 @@ function updatesOf({ body }: Reply): RoomUpdate[] {
 /** An update of a type from a later release passes, and the handle ignores it. */
 function isWellFormed(update: RoomUpdate): boolean {
   const isText = (value: unknown) => typeof value === 'string'
-  const arePeers = (peers: readonly Peer[]) => Array.isArray(peers) && peers.every(({ id }) => isText(id))
+  const arePeers = (peers: readonly Peer[]) =>
+    Array.isArray(peers) && peers.every(({ id }) => isText(id))
   switch (update.type) {
     case 'joined':
       return isText(update.id) && arePeers(update.peers)

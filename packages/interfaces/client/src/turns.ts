@@ -64,7 +64,11 @@ export class Queue {
 
   /** Lets the calls at the front be sent, in their order. */
   advance(): void {
-    for (let [turn, count] = [this.#first, 0]; turn !== undefined && count < PIPELINED; turn = turn.next) {
+    for (
+      let [turn, count] = [this.#first, 0];
+      turn !== undefined && count < PIPELINED;
+      turn = turn.next
+    ) {
       turn.proceed?.()
       if (!turn.waits) count++
     }

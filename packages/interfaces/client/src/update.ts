@@ -48,7 +48,10 @@ export async function update<T>(
     } catch (error) {
       if (!hasCode(error, 'PRECONDITION_FAILED')) throw error
       if (steadyMs() > endMs)
-        throw new HalleyError('TIMEOUT', `others changed the object ${attempts + 1} times meanwhile`)
+        throw new HalleyError(
+          'TIMEOUT',
+          `others changed the object ${attempts + 1} times meanwhile`
+        )
       await pause(attempts)
     }
   }
@@ -80,7 +83,10 @@ async function applyChange<T>(
     })
   const value = await change(before, siblings)
   if (value === undefined)
-    throw new HalleyError('VALUE_INVALID', 'the function returned nothing; it has to return the new value')
+    throw new HalleyError(
+      'VALUE_INVALID',
+      'the function returned nothing; it has to return the new value'
+    )
   // A function may return the list of siblings itself. Serializing its result runs their getters, which counts as reading them.
   textOf(value)
   if (isRead) return value
@@ -89,7 +95,10 @@ async function applyChange<T>(
 }
 
 /** Completes N, R and W from the object, because a node would fill in missing ones from its own defaults. */
-async function quorumFor<T>(object: KeyOperations<T>, { n, r, w }: UpdateOptions): Promise<SetOptions> {
+async function quorumFor<T>(
+  object: KeyOperations<T>,
+  { n, r, w }: UpdateOptions
+): Promise<SetOptions> {
   const given = [n, r, w].filter((number) => number !== undefined).length
   const { quorum } = given === 0 || given === 3 ? {} : await object.inspect()
   if (quorum === undefined) return {}

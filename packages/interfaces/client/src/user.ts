@@ -49,7 +49,8 @@ export const signers = new WeakMap<User, Signer>()
 
 function signerOf(user: User): Signer {
   const signer = signers.get(user)
-  if (signer === undefined) throw new HalleyError('SECRET_INVALID', 'a user has to come from `createUser`')
+  if (signer === undefined)
+    throw new HalleyError('SECRET_INVALID', 'a user has to come from `createUser`')
   return signer
 }
 
@@ -57,7 +58,9 @@ function signerOf(user: User): Signer {
 export async function prove(user: User, signed: Signed, terms: Terms = {}): Promise<string> {
   const req = hexOf(await signerOf(user).hash(bytesOf(textOf(signed))))
   const claims = { sub: user.id, iat: Math.floor(wallMs() / 1_000), jti: newId(), req, ...terms }
-  const text = ['{"alg":"EdDSA"}', JSON.stringify(claims)].map((json) => toBase64Url(bytesOf(json))).join('.')
+  const text = ['{"alg":"EdDSA"}', JSON.stringify(claims)]
+    .map((json) => toBase64Url(bytesOf(json)))
+    .join('.')
   return `${text}.${await signText(user, text)}`
 }
 
@@ -108,8 +111,20 @@ function hexOf(bytes: Uint8Array): string {
 
 /** The text whose hash is signed. Nodes build the same list, so its order is fixed. A value is wrapped in a list, to tell null from none. */
 function textOf(signed: Signed): string {
-  const { op, key, value, code, signature, payload, context, ifMatch, ifNoneMatch, pin, update, over } =
-    signed
+  const {
+    op,
+    key,
+    value,
+    code,
+    signature,
+    payload,
+    context,
+    ifMatch,
+    ifNoneMatch,
+    pin,
+    update,
+    over
+  } = signed
   const contextsOf = (match: Signed['ifMatch']) =>
     typeof match === 'string' && match !== '*' ? [match] : match
   return JSON.stringify([

@@ -49,15 +49,19 @@ export function presenceToJson(presence: unknown): unknown {
 function cborBytes(value: unknown): number {
   const head = (count: number) =>
     count < 24 ? 1 : count < 256 ? 2 : count < 2 ** 16 ? 3 : count < 2 ** 32 ? 5 : 9
-  const sum = (parts: readonly unknown[]) => parts.reduce<number>((all, part) => all + cborBytes(part), 0)
+  const sum = (parts: readonly unknown[]) =>
+    parts.reduce<number>((all, part) => all + cborBytes(part), 0)
   if (typeof value === 'string') return cborBytes(new TextEncoder().encode(value))
   if (typeof value === 'bigint') return 10 + value.toString(16).length
   if (typeof value === 'number')
-    return Number.isSafeInteger(value) && !Object.is(value, -0) ? head(value < 0 ? -1 - value : value) : 9
+    return Number.isSafeInteger(value) && !Object.is(value, -0)
+      ? head(value < 0 ? -1 - value : value)
+      : 9
   if (typeof value !== 'object' || value === null) return 1
   if (value instanceof Uint8Array) return head(value.length) + value.length
   if (Array.isArray(value)) return head(value.length) + sum(value)
-  if (!isPlainObject(value)) return 16 + (Symbol.iterator in value ? sum([...(value as Set<unknown>)]) : 0)
+  if (!isPlainObject(value))
+    return 16 + (Symbol.iterator in value ? sum([...(value as Set<unknown>)]) : 0)
   const entries = Object.entries(value).filter(([, part]) => part !== undefined)
   return head(entries.length) + sum(entries.flat())
 }

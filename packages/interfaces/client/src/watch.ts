@@ -46,7 +46,9 @@ export class Watch<State extends { readonly error?: HalleyError }> {
   #isStopped = false
   #round = new AbortController()
   /** The last state, its JSON, and the tag by which a node recognizes it. */
-  #last: { readonly state: State; readonly json: unknown; readonly tag: string | undefined } | undefined
+  #last:
+    | { readonly state: State; readonly json: unknown; readonly tag: string | undefined }
+    | undefined
   /** The identity of the user who was shown the last state. */
   #identity: Login['identity']
   /** The user has changed during this round. */
@@ -95,7 +97,8 @@ export class Watch<State extends { readonly error?: HalleyError }> {
         if (this.#isStopped || this.#hasNewLogin) continue
         this.#round = new AbortController()
         const { signal } = this.#round
-        if (error) await pauseAfter({ error, failures: this.#failures++, jwts: this.#client.jwts }, signal)
+        if (error)
+          await pauseAfter({ error, failures: this.#failures++, jwts: this.#client.jwts }, signal)
         else await pause(this.#failures, signal)
       }
     } finally {
@@ -130,7 +133,9 @@ export class Watch<State extends { readonly error?: HalleyError }> {
       onBusy,
       isWatch: true
     }
-    await ask({ method: 'GET', path, headers: all }, signed, terms).finally(() => clearTimeout(renewal))
+    await ask({ method: 'GET', path, headers: all }, signed, terms).finally(() =>
+      clearTimeout(renewal)
+    )
   }
 
   /** Reports a round that gets no answer, unless it only waits behind other watches that do. */
@@ -188,7 +193,8 @@ export class Watch<State extends { readonly error?: HalleyError }> {
   #failed(error: unknown): HalleyError | undefined {
     const round = this.#round.signal
     // The watch has ended the round itself.
-    if (round.aborted && (this.#hasNewLogin || this.#isStopped || error === round.reason)) return undefined
+    if (round.aborted && (this.#hasNewLogin || this.#isStopped || error === round.reason))
+      return undefined
     if (!(error instanceof HalleyError)) throw error
     const { code } = error
     const recovery = recoveryOf(error)
@@ -235,7 +241,11 @@ export class Watch<State extends { readonly error?: HalleyError }> {
   #stateIn({ headers, body: { patch, ...rest } }: Reply) {
     const json = patch === undefined ? rest.value : this.#last?.json
     if (patch !== undefined) applyPatch(json, patch)
-    return { state: this.#watched.decode({ ...rest, value: json }), json, tag: headers?.['last-event-id'] }
+    return {
+      state: this.#watched.decode({ ...rest, value: json }),
+      json,
+      tag: headers?.['last-event-id']
+    }
   }
 
   #show(error: HalleyError): void {

@@ -53,12 +53,18 @@ async function badLink(t: TestContext, gateway: string, random: () => number): P
 
 for (const seed of [1, 2, 3])
   test(
-    forReleaseIf(seed > 1, `an acknowledged write is made once, and a refused one never (seed ${seed})`),
+    forReleaseIf(
+      seed > 1,
+      `an acknowledged write is made once, and a refused one never (seed ${seed})`
+    ),
     async (t) => {
       const random = seeded(seed)
       const node = await createNode({ n: 1, r: 1, w: 1 })
       const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
-      const client = createClient({ nodes: await badLink(t, gateway.url, random), timeoutMs: 60_000 })
+      const client = createClient({
+        nodes: await badLink(t, gateway.url, random),
+        timeoutMs: 60_000
+      })
       t.after(async () => {
         client.close()
         await gateway.stop()
@@ -71,7 +77,9 @@ for (const seed of [1, 2, 3])
           const name = `${writer}.${count}`
           // The first writer of each key space never aborts.
           const options =
-            writer > 1 && random() < 0.4 ? { signal: AbortSignal.timeout(Math.floor(random() * 40)) } : {}
+            writer > 1 && random() < 0.4
+              ? { signal: AbortSignal.timeout(Math.floor(random() * 40)) }
+              : {}
           await (writer % 2 === 0 ? client : client.ordered)
             .set('ledger', name, { ...options, update: true })
             .then(

@@ -21,7 +21,19 @@ test('two pages change an object together', { skip: NO_BROWSER }, async (t) => {
     </script>`
   )
   const data = join(temporaryFolder(t), 'data')
-  const words = ['--data', data, '--http', '127.0.0.1:0', '--n', '1', '--r', '1', '--w', '1', '--json']
+  const words = [
+    '--data',
+    data,
+    '--http',
+    '127.0.0.1:0',
+    '--n',
+    '1',
+    '--r',
+    '1',
+    '--w',
+    '1',
+    '--json'
+  ]
   const started = running(t, ['start', ...words, '--allow-origin', origin])
   node = JSON.parse(await started.says('"started"')).http
   const browser = await startBrowser(t)

@@ -12,7 +12,9 @@ const PAGE_LIMIT_MS = 2 * LIMIT_MS
 
 const BROWSER = (process.env.PATH ?? '')
   .split(delimiter)
-  .flatMap((folder) => ['chromium', 'chromium-browser', 'google-chrome'].map((name) => join(folder, name)))
+  .flatMap((folder) =>
+    ['chromium', 'chromium-browser', 'google-chrome'].map((name) => join(folder, name))
+  )
   .find((path) => {
     try {
       accessSync(path, constants.X_OK)
@@ -39,7 +41,9 @@ export async function servePage(t: TestContext, html: () => string): Promise<str
 }
 
 /** @param t the test at whose end the browser closes, or `{ after }` for a whole file */
-export async function startBrowser(t: { after(close: () => Promise<void>): void }): Promise<Browser> {
+export async function startBrowser(t: {
+  after(close: () => Promise<void>): void
+}): Promise<Browser> {
   const args = [
     '--disable-quic',
     '--no-first-run',

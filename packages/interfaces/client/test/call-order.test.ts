@@ -110,7 +110,10 @@ test('the order of calls', async (t) => {
   }
   /** The first JWT takes longest, and has expired. */
   const renewing = async () => {
-    const [stale, fresh] = [await provider.sign('ann', { exp: inSeconds(-1) }), await provider.sign('ann')]
+    const [stale, fresh] = [
+      await provider.sign('ann', { exp: inSeconds(-1) }),
+      await provider.sign('ann')
+    ]
     let calls = 0
     return async ({ refresh }: { refresh: boolean }) => {
       const isFirst = calls++ === 0
@@ -122,7 +125,10 @@ test('the order of calls', async (t) => {
   for (const name of ['ordered', 'merging']) {
     await t.test(`${name}: with signatures, and while a JWT is fetched and renewed`, async (t) => {
       const url = await serve(t, 'a')
-      await checkOrder(connect(t, { nodes: url, user: await createUser() }).object(name, 'signed'), 100)
+      await checkOrder(
+        connect(t, { nodes: url, user: await createUser() }).object(name, 'signed'),
+        100
+      )
       await checkOrder(connect(t, { nodes: url, jwt: await renewing() }).object(name, 'renewed'))
     })
 
@@ -133,7 +139,10 @@ test('the order of calls', async (t) => {
         if (prng.chance(0.15)) throw new HalleyError('BUSY', 'too many requests')
       }
       await checkOrder(
-        connect(t, { nodes: [await serve(t, 'a', fault), await serve(t, 'b', fault)] }).object(name, 'busy')
+        connect(t, { nodes: [await serve(t, 'a', fault), await serve(t, 'b', fault)] }).object(
+          name,
+          'busy'
+        )
       )
     })
 
@@ -151,12 +160,17 @@ test('the order of calls', async (t) => {
       `${name}: a call that waits for its reply runs in its place, and holds up no other`,
       async (t) => {
         let calls = 0
-        const client = connect(t, { nodes: await serve(t, 'a', () => setTimeout(calls++ === 0 ? 100 : 0)) })
+        const client = connect(t, {
+          nodes: await serve(t, 'a', () => setTimeout(calls++ === 0 ? 100 : 0))
+        })
         for (const [id, from] of [
           ['client', client],
           ['library', nodes.at('b')]
         ] as const) {
-          const [waiting, log] = [from.object<Log>(name, id, { wait: '1m' }), from.object<Log>(name, id)]
+          const [waiting, log] = [
+            from.object<Log>(name, id, { wait: '1m' }),
+            from.object<Log>(name, id)
+          ]
           const results = await Promise.all([
             waiting.next(),
             waiting.next(),
@@ -208,7 +222,12 @@ test('the order of calls', async (t) => {
     const client = connect(t, { nodes: await serve(t, 'a'), jwt })
     const aborter = new AbortController()
     const log = client.object<Log>('ordered', 'gaps')
-    const results = [log.add(), log.add(), client.object<Log>('ordered', 'gaps', aborter).add(), log.add()]
+    const results = [
+      log.add(),
+      log.add(),
+      client.object<Log>('ordered', 'gaps', aborter).add(),
+      log.add()
+    ]
     aborter.abort(new Error('aborted'))
     const outcomes = results.map((result) =>
       result.then(
@@ -219,55 +238,71 @@ test('the order of calls', async (t) => {
     assert.deepEqual(await Promise.all(outcomes), [1, 'offline', 'aborted', 2])
   })
 
-  await t.test('numbered calls keep their order, and run once, when the client fails over', async (t) => {
-    const ids: string[] = []
-    let answers = 0
-    const request = ({ headers }: Frame) => ids.push(headers?.['idempotency-key'] ?? '') > 0
-    const answer = (near: WebSocket) => {
-      if (++answers === 20) near.terminate()
-      return answers < 5 || answers > 20
+  await t.test(
+    'numbered calls keep their order, and run once, when the client fails over',
+    async (t) => {
+      const ids: string[] = []
+      let answers = 0
+      const request = ({ headers }: Frame) => ids.push(headers?.['idempotency-key'] ?? '') > 0
+      const answer = (near: WebSocket) => {
+        if (++answers === 20) near.terminate()
+        return answers < 5 || answers > 20
+      }
+      const first = await relay(t, await serve(t, 'a'), { request, answer })
+      const client = connect(t, {
+        nodes: [first, await relay(t, await serve(t, 'b'), { request })]
+      })
+      const numbers = () => ids.splice(0).flatMap((id) => parseNumbered(id) ?? [])
+      await client.object<Log>('ordered', 'first').add()
+      assert.deepEqual(numbers(), [])
+      await checkOrder(client.object('ordered', 'numbered'), 20)
+      assert.equal(new Set(numbers().map(({ number }) => number)).size, 20)
+      await client.object<Log>('ordered', 'first').add()
+      assert.equal(numbers()[0]?.mark, 20)
+      await client.object<Log>('merging', 'first').add()
+      await client.object<Log>('merging', 'first').add()
+      assert.deepEqual(numbers(), [])
     }
-    const first = await relay(t, await serve(t, 'a'), { request, answer })
-    const client = connect(t, { nodes: [first, await relay(t, await serve(t, 'b'), { request })] })
-    const numbers = () => ids.splice(0).flatMap((id) => parseNumbered(id) ?? [])
-    await client.object<Log>('ordered', 'first').add()
-    assert.deepEqual(numbers(), [])
-    await checkOrder(client.object('ordered', 'numbered'), 20)
-    assert.equal(new Set(numbers().map(({ number }) => number)).size, 20)
-    await client.object<Log>('ordered', 'first').add()
-    assert.equal(numbers()[0]?.mark, 20)
-    await client.object<Log>('merging', 'first').add()
-    await client.object<Log>('merging', 'first').add()
-    assert.deepEqual(numbers(), [])
-  })
+  )
 
   await t.test('over HTTP, a call is refused unless the one that it names has run', async (t) => {
     const url = await serve(t, 'a')
     const add = async (headers: Record<string, string>) =>
       (await fetch(`${url}/v1/classes/ordered/http/add`, { method: 'POST', headers })).status
-    const [first, second] = [{ 'idempotency-key': '"1"' }, { 'idempotency-key': '2', 'halley-after': '"1"' }]
+    const [first, second] = [
+      { 'idempotency-key': '"1"' },
+      { 'idempotency-key': '2', 'halley-after': '"1"' }
+    ]
     assert.deepEqual([await add(second), await add(first), await add(second)], [412, 200, 200])
   })
 
-  await t.test('requests for an object are sent in order, however long their JWTs take', async (t) => {
-    let calls = 0
-    const jwt = () => setTimeout(calls++ === 0 ? 100 : 0, undefined)
-    const { ordered } = connect(t, { nodes: await serve(t, 'a'), jwt })
-    await Promise.all([ordered.set('colour', 'red'), ordered.set('colour', 'blue')])
-    assert.equal((await ordered.get('colour')).value, 'blue')
-  })
+  await t.test(
+    'requests for an object are sent in order, however long their JWTs take',
+    async (t) => {
+      let calls = 0
+      const jwt = () => setTimeout(calls++ === 0 ? 100 : 0, undefined)
+      const { ordered } = connect(t, { nodes: await serve(t, 'a'), jwt })
+      await Promise.all([ordered.set('colour', 'red'), ordered.set('colour', 'blue')])
+      assert.equal((await ordered.get('colour')).value, 'blue')
+    }
+  )
 
   await t.test('when a gateway hangs, and runs its calls much later', async (t) => {
     const resumed = Promise.withResolvers<void>()
     let calls = 0
     const hanging = await serve(t, 'a', () => (++calls > 5 ? resumed.promise : setImmediate()))
-    const log = connect(t, { nodes: [hanging, await serve(t, 'b')] }).object<Log>('ordered', 'hangs')
+    const log = connect(t, { nodes: [hanging, await serve(t, 'b')] }).object<Log>(
+      'ordered',
+      'hangs'
+    )
     await checkOrder(log).finally(resumed.resolve)
     assert.deepEqual(await log.add(), [26, null])
   })
 
   await t.test('when the leader stops, with its gateway', async (t) => {
-    const leader = nodes.nameOf((await nodes.at('a').classes.call('ordered', 'leader', 'read')).coordinator)
+    const leader = nodes.nameOf(
+      (await nodes.at('a').classes.call('ordered', 'leader', 'read')).coordinator
+    )
     const other = leader === 'a' ? 'b' : 'a'
     let calls = 0
     const urls = [await serve(t, leader, async () => calls++), await serve(t, other)]

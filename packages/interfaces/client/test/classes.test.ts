@@ -10,7 +10,13 @@ import { eventually, LIMIT_MS, until } from '../../../../test/support/wait.ts'
 import { ask, bearer, fileOf, JSON_BODY } from '../../gateway/test/served.ts'
 import { IdentityProvider, ISSUER } from '../../library/test/identity-provider.ts'
 import { Nodes } from '../../library/test/ordered-nodes.ts'
-import { type ClientOptions, createClient, createUser, type HalleyError, type Watched } from '../src/index.ts'
+import {
+  type ClientOptions,
+  createClient,
+  createUser,
+  type HalleyError,
+  type Watched
+} from '../src/index.ts'
 import { prove } from '../src/user.ts'
 import { type Proxy as FaultyProxy, startProxy } from './proxy.ts'
 
@@ -109,7 +115,10 @@ test('classes', async (t) => {
   const curl = (request: string, token: string, body?: string, headers = {}) => {
     const [method = '', path] = request.split(' ')
     const form = body !== undefined && { 'content-type': 'application/x-www-form-urlencoded' }
-    const sent = { headers: { ...bearer(token), ...form, ...headers }, ...(body !== undefined && { body }) }
+    const sent = {
+      headers: { ...bearer(token), ...form, ...headers },
+      ...(body !== undefined && { body })
+    }
     return ask(urlOf('a'), method, `/v1/classes${path}`, sent)
   }
   const refusal = async (...request: Parameters<typeof curl>) => {
@@ -123,78 +132,101 @@ test('classes', async (t) => {
   await nodes.whole()
 
   for (const name of ['ordered', 'merging']) {
-    await t.test(`${name}: methods get their arguments and their user through every node`, async (t) => {
-      const user = await createUser()
-      const jwt = await provider.sign('ann', { role: 'usher' })
-      const args = [1n, new Uint8Array([1]), { $bytes: 'text' }, { $undefined: true }, null, 'é']
-      for (const [at, { url }] of proxies.entries()) {
-        const as = (options: ClientOptions) =>
-          connect(t, { nodes: url, ...options }).object<Counter>(name, 'a/é ?%')
-        const signed = as({ user })
-        assert.equal(await signed.add(), at + 1)
-        assert.deepEqual(await signed.echo(...args), args)
-        assert.equal(await signed.kinds(undefined, null, undefined), 'undefined,null,undefined')
-        assert.deepEqual((await signed.kinds.watch(undefined, 1).next()).value, { value: 'undefined,1' })
-        assert.deepEqual(await signed.who(), [user.id, null])
-        assert.deepEqual((await signed.who.watch().next()).value, { value: [user.id, null] })
-        assert.deepEqual(await as({ jwt }).who(), [`${ISSUER}#ann`, 'usher'])
-        assert.deepEqual((await as({ jwt }).who.watch().next()).value, { value: [`${ISSUER}#ann`, 'usher'] })
+    await t.test(
+      `${name}: methods get their arguments and their user through every node`,
+      async (t) => {
+        const user = await createUser()
+        const jwt = await provider.sign('ann', { role: 'usher' })
+        const args = [1n, new Uint8Array([1]), { $bytes: 'text' }, { $undefined: true }, null, 'é']
+        for (const [at, { url }] of proxies.entries()) {
+          const as = (options: ClientOptions) =>
+            connect(t, { nodes: url, ...options }).object<Counter>(name, 'a/é ?%')
+          const signed = as({ user })
+          assert.equal(await signed.add(), at + 1)
+          assert.deepEqual(await signed.echo(...args), args)
+          assert.equal(await signed.kinds(undefined, null, undefined), 'undefined,null,undefined')
+          assert.deepEqual((await signed.kinds.watch(undefined, 1).next()).value, {
+            value: 'undefined,1'
+          })
+          assert.deepEqual(await signed.who(), [user.id, null])
+          assert.deepEqual((await signed.who.watch().next()).value, { value: [user.id, null] })
+          assert.deepEqual(await as({ jwt }).who(), [`${ISSUER}#ann`, 'usher'])
+          assert.deepEqual((await as({ jwt }).who.watch().next()).value, {
+            value: [`${ISSUER}#ann`, 'usher']
+          })
+        }
+        assert.deepEqual((await curl(`POST /${name}/a/who?user=bob`, 'operator')).json.value, [
+          'bob',
+          null
+        ])
+        const kinds = `POST /${name}/a/kinds?undefined=1`
+        assert.equal((await curl(kinds, 'writer', '[null, null]')).json.value, 'null,undefined')
+        assert.equal(await refusal(kinds, 'writer', '[null, 1]'), '400 ARGUMENTS_INVALID')
+        const expired = await provider.sign('ann', { exp: 1 })
+        await assert.rejects(connect(t, { jwt: expired }).object<Counter>(name, 'a').who(), {
+          code: 'JWT_EXPIRED'
+        })
       }
-      assert.deepEqual((await curl(`POST /${name}/a/who?user=bob`, 'operator')).json.value, ['bob', null])
-      const kinds = `POST /${name}/a/kinds?undefined=1`
-      assert.equal((await curl(kinds, 'writer', '[null, null]')).json.value, 'null,undefined')
-      assert.equal(await refusal(kinds, 'writer', '[null, 1]'), '400 ARGUMENTS_INVALID')
-      const expired = await provider.sign('ann', { exp: 1 })
-      await assert.rejects(connect(t, { jwt: expired }).object<Counter>(name, 'a').who(), {
-        code: 'JWT_EXPIRED'
-      })
-    })
+    )
 
     await t.test(`${name}: a proof covers one call`, async () => {
       const signed = { op: 'get', key: `${name}/signed`, payload: ['add', 1] } as const
       const headers = { 'halley-proof': await prove(await createUser(), signed) }
-      assert.equal(await refusal(`POST /${name}/signed/add`, 'page', '[2]', headers), '403 PROOF_INVALID')
-      assert.equal(await refusal(`POST /${name}/other/add`, 'page', '[1]', headers), '403 PROOF_INVALID')
+      assert.equal(
+        await refusal(`POST /${name}/signed/add`, 'page', '[2]', headers),
+        '403 PROOF_INVALID'
+      )
+      assert.equal(
+        await refusal(`POST /${name}/other/add`, 'page', '[1]', headers),
+        '403 PROOF_INVALID'
+      )
       for (const id of ['1', '2'])
         assert.equal(
-          (await curl(`POST /${name}/signed/add`, 'page', '[1]', { ...headers, 'idempotency-key': id })).json
-            .value,
+          (
+            await curl(`POST /${name}/signed/add`, 'page', '[1]', {
+              ...headers,
+              'idempotency-key': id
+            })
+          ).json.value,
           1
         )
     })
 
-    await t.test(`${name}: an error of a method arrives as it is, and is not retried`, async (t) => {
-      const counter = connect(t).object<Counter>(name, 'errors')
-      for (const code of [
-        'TAKEN',
-        'BUSY',
-        'NO_MAJORITY',
-        'TIMEOUT',
-        'NOT_FOUND',
-        'TOKEN_INVALID',
-        'ROUTE_UNKNOWN',
-        undefined
-      ])
-        await assert.rejects(counter.fail(code), {
-          code: code ?? 'METHOD_THREW',
-          message: 'it failed, at length',
-          details: { method: 'fail' }
-        })
-      await assert.rejects(counter.secret(), { code: 'METHOD_UNKNOWN' })
-      await assert.rejects(counter.add('1' as never), { code: 'ARGUMENTS_INVALID' })
-      await assert.rejects(counter.add.watch().next(), { code: 'METHOD_WRITES' })
-      await assert.rejects(counter.secret.watch().next(), { code: 'METHOD_UNKNOWN' })
-      const results = counter.even.watch()
-      await reaches(results, 0)
-      await counter.add()
-      const { value, error } = (await results.next()).value as Watched<number>
-      assert.deepEqual(
-        [value, error?.code, (error as HalleyError).details],
-        [0, 'NO_MAJORITY', { method: 'even' }]
-      )
-      await counter.add()
-      await reaches(results, 2)
-    })
+    await t.test(
+      `${name}: an error of a method arrives as it is, and is not retried`,
+      async (t) => {
+        const counter = connect(t).object<Counter>(name, 'errors')
+        for (const code of [
+          'TAKEN',
+          'BUSY',
+          'NO_MAJORITY',
+          'TIMEOUT',
+          'NOT_FOUND',
+          'TOKEN_INVALID',
+          'ROUTE_UNKNOWN',
+          undefined
+        ])
+          await assert.rejects(counter.fail(code), {
+            code: code ?? 'METHOD_THREW',
+            message: 'it failed, at length',
+            details: { method: 'fail' }
+          })
+        await assert.rejects(counter.secret(), { code: 'METHOD_UNKNOWN' })
+        await assert.rejects(counter.add('1' as never), { code: 'ARGUMENTS_INVALID' })
+        await assert.rejects(counter.add.watch().next(), { code: 'METHOD_WRITES' })
+        await assert.rejects(counter.secret.watch().next(), { code: 'METHOD_UNKNOWN' })
+        const results = counter.even.watch()
+        await reaches(results, 0)
+        await counter.add()
+        const { value, error } = (await results.next()).value as Watched<number>
+        assert.deepEqual(
+          [value, error?.code, (error as HalleyError).details],
+          [0, 'NO_MAJORITY', { method: 'even' }]
+        )
+        await counter.add()
+        await reaches(results, 2)
+      }
+    )
 
     await t.test(`${name}: a call whose answer is lost runs once`, async (t) => {
       const [proxy] = proxies as [FaultyProxy]
@@ -221,7 +253,10 @@ test('classes', async (t) => {
       const [counter, key] = [client.object<Counter>(name, 'guarded'), `${name}/guarded`]
       const space = name === 'ordered' ? client.ordered : client
       await counter.add()
-      const { context } = await (name === 'ordered' ? nodes.at('a').ordered : nodes.at('a')).inspect(key)
+      const { context } = await (name === 'ordered'
+        ? nodes.at('a').ordered
+        : nodes.at('a')
+      ).inspect(key)
       for (const attempt of [
         () => space.get(key, { payload: ['add'] }),
         () => space.get(key, { payload: [] }),
@@ -247,13 +282,26 @@ test('classes', async (t) => {
   }
 
   await t.test('the keys that hold the classes are out of reach', async () => {
-    for (const request of ['GET ', 'HEAD ', 'PUT ', 'DELETE ', 'GET /inspect', 'GET /source', 'GET /watch']) {
+    for (const request of [
+      'GET ',
+      'HEAD ',
+      'PUT ',
+      'DELETE ',
+      'GET /inspect',
+      'GET /source',
+      'GET /watch'
+    ]) {
       const [method = '', rest] = request.split(' ')
       const sent = {
         headers: { ...bearer('writer'), ...JSON_BODY },
         ...(method === 'PUT' && { body: '{"value":1}' })
       }
-      const { status, json } = await ask(urlOf('a'), method, `/v1/ordered/halley%3Aclasses${rest}`, sent)
+      const { status, json } = await ask(
+        urlOf('a'),
+        method,
+        `/v1/ordered/halley%3Aclasses${rest}`,
+        sent
+      )
       assert.deepEqual(
         [status, json?.error.code],
         [400, method === 'HEAD' ? undefined : 'KEY_INVALID'],
@@ -353,19 +401,32 @@ test('classes', async (t) => {
         )
         return answers.find(({ json }) => json.error?.code === 'TOO_MANY_INSTANCES')
       })
-      assert.deepEqual([status, headers['retry-after'], created > 100], [429, '1', true], json.error.message)
-      const users = await Promise.all(Array.from({ length: 20 }, (_, at) => provider.sign(`user-${at}`)))
+      assert.deepEqual(
+        [status, headers['retry-after'], created > 100],
+        [429, '1', true],
+        json.error.message
+      )
+      const users = await Promise.all(
+        Array.from({ length: 20 }, (_, at) => provider.sign(`user-${at}`))
+      )
       const signedIn = (jwt: string, id: string, address: string) =>
-        curl(`POST /merging/${id}/add`, 'page', '', { 'x-forwarded-for': address, 'halley-jwt': jwt })
+        curl(`POST /merging/${id}/add`, 'page', '', {
+          'x-forwarded-for': address,
+          'halley-jwt': jwt
+        })
       // A user has one limit at all addresses, and others at the same address are not affected.
       await until(async () => {
         const answers = await Promise.all(
-          Array.from({ length: 10 }, (_, at) => signedIn(users[0]!, `many-${created++}`, `192.0.3.${at}`))
+          Array.from({ length: 10 }, (_, at) =>
+            signedIn(users[0]!, `many-${created++}`, `192.0.3.${at}`)
+          )
         )
         return answers.some(({ json }) => json.error?.code === 'TOO_MANY_INSTANCES')
       })
       for (const answer of [
-        ...(await Promise.all(users.slice(1).map((jwt, at) => signedIn(jwt, `cart-${at}`, '192.0.2.7')))),
+        ...(await Promise.all(
+          users.slice(1).map((jwt, at) => signedIn(jwt, `cart-${at}`, '192.0.2.7'))
+        )),
         await from('192.0.2.7', 'many-0'),
         await from('192.0.2.8', 'more'),
         await from('192.0.2.7', 'most', 'writer')
@@ -378,10 +439,14 @@ test('classes', async (t) => {
     await curl('PUT /other', 'operator', code)
     await curl('POST /other/one/add', 'writer')
     assert.equal(
-      (await curl('PUT /other?percent=10', 'operator', await classCode(source('more() {}')))).json.percent,
+      (await curl('PUT /other?percent=10', 'operator', await classCode(source('more() {}')))).json
+        .percent,
       10
     )
-    assert.equal((await curl('POST /other/rollback', 'operator', '{}', JSON_BODY)).json.versions.length, 3)
+    assert.equal(
+      (await curl('POST /other/rollback', 'operator', '{}', JSON_BODY)).json.versions.length,
+      3
+    )
     assert.equal((await curl('GET ', 'reader')).json.classes.length, 3)
     assert.equal((await curl('GET /other', 'operator')).json.instances, 1)
     assert.equal((await curl('GET /other/instances', 'reader')).status, 403)
@@ -404,7 +469,9 @@ test('classes', async (t) => {
     const [first, second] = [lost.read.watch(), kept.read.watch()]
     await Promise.all([reaches(first, 0), reaches(second, 0)])
     // The gateway cuts an event stream off, which `fetch` may or may not report as an error.
-    const stream = await fetch(`${urlOf('a')}/v1/classes/ordered/gone/read`, { headers: bearer('gone') })
+    const stream = await fetch(`${urlOf('a')}/v1/classes/ordered/gone/read`, {
+      headers: bearer('gone')
+    })
     const ends = [first.next(), lost.next()].map((ending) =>
       assert.rejects(ending, { code: 'RIGHT_MISSING' })
     )
@@ -426,33 +493,38 @@ test('classes', async (t) => {
     await assert.rejects(second.next(), { code: 'TOKEN_INVALID' })
   })
 
-  await t.test('calls and watches outlive the leader and their gateway, and a restart', async (t) => {
-    const leader = nodes.nameOf((await curl('POST /ordered/survivor/read', 'page')).json.coordinator)
-    const others = [...'abcd'].filter((name) => name !== leader)
-    // The client starts at the first node of its list.
-    const random = t.mock.method(Math, 'random', () => 0)
-    const client = connect(t, { nodes: [leader, ...others].map(urlOf), user: await createUser() })
-    random.mock.restore()
-    const counter = client.object<Counter>('ordered', 'survivor')
-    const results = counter.read.watch()
-    await reaches(results, 0)
-    const counts: number[] = []
-    const callers = Array.from({ length: 4 }, async () => {
-      for (let calls = 0; calls < 10; calls++) counts.push(await counter.add())
-    })
-    await until(() => counts.length >= 4)
-    await Promise.all([nodes.stop(leader), gateways.get(leader)?.stop(), ...callers])
-    assert.deepEqual(
-      counts.sort((a, b) => a - b),
-      Array.from({ length: 40 }, (_, at) => at + 1)
-    )
-    await reaches(results, 40)
+  await t.test(
+    'calls and watches outlive the leader and their gateway, and a restart',
+    async (t) => {
+      const leader = nodes.nameOf(
+        (await curl('POST /ordered/survivor/read', 'page')).json.coordinator
+      )
+      const others = [...'abcd'].filter((name) => name !== leader)
+      // The client starts at the first node of its list.
+      const random = t.mock.method(Math, 'random', () => 0)
+      const client = connect(t, { nodes: [leader, ...others].map(urlOf), user: await createUser() })
+      random.mock.restore()
+      const counter = client.object<Counter>('ordered', 'survivor')
+      const results = counter.read.watch()
+      await reaches(results, 0)
+      const counts: number[] = []
+      const callers = Array.from({ length: 4 }, async () => {
+        for (let calls = 0; calls < 10; calls++) counts.push(await counter.add())
+      })
+      await until(() => counts.length >= 4)
+      await Promise.all([nodes.stop(leader), gateways.get(leader)?.stop(), ...callers])
+      assert.deepEqual(
+        counts.sort((a, b) => a - b),
+        Array.from({ length: 40 }, (_, at) => at + 1)
+      )
+      await reaches(results, 40)
 
-    await nodes.start(leader)
-    await serve(leader)
-    const restarted = connect(t, { nodes: urlOf(leader) })
-    assert.equal(await restarted.object<Counter>('ordered', 'survivor').add(), 41)
-    assert.equal(await eventually(() => restarted.object<Counter>('merging', 'later').read()), 7)
-    await reaches(results, 41)
-  })
+      await nodes.start(leader)
+      await serve(leader)
+      const restarted = connect(t, { nodes: urlOf(leader) })
+      assert.equal(await restarted.object<Counter>('ordered', 'survivor').add(), 41)
+      assert.equal(await eventually(() => restarted.object<Counter>('merging', 'later').read()), 7)
+      await reaches(results, 41)
+    }
+  )
 })

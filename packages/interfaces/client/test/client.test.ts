@@ -28,7 +28,10 @@ function connected(t: TestContext): Client {
 
 test('objects are put, got and deleted as with the library', async (t) => {
   const client = connected(t)
-  assert.deepEqual(await client.get('colour'), { found: false, context: (await node.get('colour')).context })
+  assert.deepEqual(await client.get('colour'), {
+    found: false,
+    context: (await node.get('colour')).context
+  })
   const { versions, context } = await client.put('colour', { value: 'blue' })
   const { coordinator, usage, ...got } = await client.get<string>('colour')
   assert.deepEqual(got, { found: true, value: 'blue', version: versions[0], context })
@@ -38,7 +41,9 @@ test('objects are put, got and deleted as with the library', async (t) => {
     name: 'HalleyError',
     code: 'PRECONDITION_FAILED'
   })
-  await assert.rejects(client.put('colour', { value: 1, ifAbsent: true }), { code: 'PRECONDITION_FAILED' })
+  await assert.rejects(client.put('colour', { value: 1, ifAbsent: true }), {
+    code: 'PRECONDITION_FAILED'
+  })
   assert.equal((await client.delete('colour')).found, true)
   assert.equal((await client.delete('colour')).found, false)
 })
@@ -197,7 +202,9 @@ test('code that is put or deployed with an ownerKey belongs to that key, without
     await client[method](key, { code: edition(1), ownerKey })
     assert.equal((await client.get(key, { ownedBy: ownerKey.id })).value, 1)
     for (const without of [{}, { ownerKey: otherKey }]) {
-      await assert.rejects(client.deploy(key, { code: edition(2), ...without }), { code: 'NOT_OWNER' })
+      await assert.rejects(client.deploy(key, { code: edition(2), ...without }), {
+        code: 'NOT_OWNER'
+      })
       await assert.rejects(client.delete(key, without), { code: 'NOT_OWNER' })
     }
     await client.deploy(key, { code: edition(3), ownerKey })
@@ -223,7 +230,16 @@ test('an integer as a key stands for its digits, also in a signed request', asyn
 test('keys and sizes are checked before anything is sent', async (t) => {
   const client = createClient({ nodes: gateway.url })
   client.close()
-  for (const key of [undefined, null, Number.NaN, 2 ** 60, { id: 1 }, '', 'a\nb', '\ud800'] as string[])
+  for (const key of [
+    undefined,
+    null,
+    Number.NaN,
+    2 ** 60,
+    { id: 1 },
+    '',
+    'a\nb',
+    '\ud800'
+  ] as string[])
     for (const call of [
       client.get(key),
       client.set(key, 1),
@@ -233,10 +249,18 @@ test('keys and sizes are checked before anything is sent', async (t) => {
     ])
       await assert.rejects(call, { code: 'KEY_INVALID' })
   await assert.rejects(client.get('ä'.repeat(KEY_BYTES / 2 + 1)), { code: 'KEY_TOO_LARGE' })
-  for (const value of [new Uint8Array(5_000_000), ['x'.repeat(2_000_000)], Array(400_000).fill(Math.PI)])
+  for (const value of [
+    new Uint8Array(5_000_000),
+    ['x'.repeat(2_000_000)],
+    Array(400_000).fill(Math.PI)
+  ])
     await assert.rejects(client.set<Value>('k', value), { code: 'VALUE_TOO_LARGE' })
-  await assert.rejects(client.get('k', { payload: 'x'.repeat(PAYLOAD_BYTES) }), { code: 'VALUE_TOO_LARGE' })
-  await assert.rejects(client.deploy('k', { code: ' '.repeat(9_000_000) }), { code: 'CODE_TOO_LARGE' })
+  await assert.rejects(client.get('k', { payload: 'x'.repeat(PAYLOAD_BYTES) }), {
+    code: 'VALUE_TOO_LARGE'
+  })
+  await assert.rejects(client.deploy('k', { code: ' '.repeat(9_000_000) }), {
+    code: 'CODE_TOO_LARGE'
+  })
   // The largest that nodes accept.
   const [key, value] = ['ä'.repeat(KEY_BYTES / 2), '\u0001'.repeat(PLAIN_VALUE_BYTES - 5)]
   const open = connected(t)
@@ -252,10 +276,23 @@ test('a condition that is misspelt, or that the method lacks, is refused and not
   const pin = '0'.repeat(64)
   for (const store of [node, connected(t)] as Client[]) {
     const calls: readonly [(options: object) => Promise<unknown>, ...object[]][] = [
-      [(options) => store.delete('guarded', options), { ifmatch: context }, { Pin: pin }, { dryRun: true }],
-      [(options) => store.set('guarded', 1, options), { if_absent: true }, { dryRun: true }, { user: {} }],
+      [
+        (options) => store.delete('guarded', options),
+        { ifmatch: context },
+        { Pin: pin },
+        { dryRun: true }
+      ],
+      [
+        (options) => store.set('guarded', 1, options),
+        { if_absent: true },
+        { dryRun: true },
+        { user: {} }
+      ],
       [(options) => store.put('guarded', { value: 1, ...options }), { 'If-Match': context }],
-      [(options) => store.deploy('guarded', { code: 'export default {}', ...options }), { dryrun: true }],
+      [
+        (options) => store.deploy('guarded', { code: 'export default {}', ...options }),
+        { dryrun: true }
+      ],
       [(options) => store.get('guarded', options), { Pin: pin }, { user: {} }],
       [async (options) => store.watch('guarded', options).next(), { PIN: pin }]
     ]

@@ -81,7 +81,10 @@ test('a late ordered write is retried with its id, and its outcome stays unknown
   assert.ok(id)
   assert.deepEqual(retried, [id, id])
   answers = [late]
-  await assert.rejects(client.ordered.set('k', 2), { code: 'TIMEOUT', details: { outcome: 'unknown' } })
+  await assert.rejects(client.ordered.set('k', 2), {
+    code: 'TIMEOUT',
+    details: { outcome: 'unknown' }
+  })
 })
 
 test('if the answer to a request is lost, it is repeated only if that is harmless', async (t) => {
@@ -146,7 +149,12 @@ test('a watcher leaves a node that hangs within five seconds, and not one whose 
       link.check(steadyMs(), TIMEOUTS)
     }
   }
-  for (const piece of ['+', `+${answer.slice(0, 9)}`, `+${answer.slice(9, 20)}`, `=${answer.slice(20)}`]) {
+  for (const piece of [
+    '+',
+    `+${answer.slice(0, 9)}`,
+    `+${answer.slice(9, 20)}`,
+    `=${answer.slice(20)}`
+  ]) {
     pass(3_000)
     socket.send(piece)
     // The client answers a ping after it has read what came before.
@@ -218,7 +226,9 @@ test('a write that finds no room has an unknown outcome if an earlier attempt ma
 test('every request ends, also without any node', async (t) => {
   const gone = await serve(t, () => undefined)
   gone.server.close()
-  await assert.rejects(connect(t, gone).ask(PUT, { ...ONCE, timeoutMs: 100 }), { code: 'NODE_UNREACHABLE' })
+  await assert.rejects(connect(t, gone).ask(PUT, { ...ONCE, timeoutMs: 100 }), {
+    code: 'NODE_UNREACHABLE'
+  })
   const silent = await serve(t, () => undefined)
   const connection = connect(t, silent)
   await assert.rejects(connection.ask(PUT, { ...ONCE, timeoutMs: 100 }), { code: 'TIMEOUT' })
@@ -278,7 +288,9 @@ test('many requests are sent a part at a time', async (t) => {
     return undefined
   })
   const connection = connect(t, node)
-  const replies: Reply[] = await Promise.all(Array.from({ length: 2_000 }, () => connection.ask(GET, AGAIN)))
+  const replies: Reply[] = await Promise.all(
+    Array.from({ length: 2_000 }, () => connection.ask(GET, AGAIN))
+  )
   assert.equal(replies.length, 2_000)
   assert.ok(max <= 256, `${max} at once`)
 })
@@ -286,12 +298,22 @@ test('many requests are sent a part at a time', async (t) => {
 test('addresses of nodes are checked', () => {
   for (const nodes of [[], 'ftp://node', ''])
     assert.throws(() => createClient({ nodes }), { code: 'REQUEST_INVALID' })
-  for (const nodes of ['localhost:7070', 'https://node.example', 'http://[::1]:7070/', 'node/a/path'])
+  for (const nodes of [
+    'localhost:7070',
+    'https://node.example',
+    'http://[::1]:7070/',
+    'node/a/path'
+  ])
     createClient({ nodes }).close()
 })
 
 test('an answer without a result is no success', async (t) => {
-  for (const answer of [{}, { body: undefined }, { status: 304 }, { status: 304, body: { value: 1 } }]) {
+  for (const answer of [
+    {},
+    { body: undefined },
+    { status: 304 },
+    { status: 304, body: { value: 1 } }
+  ]) {
     const { url } = await serve(t, () => answer)
     const client = createClient({ nodes: url })
     t.after(() => client.close())

@@ -26,11 +26,13 @@ async function listen(t: TestContext, server: Server): Promise<number> {
 
 /** A node that answers each request with the subprotocols that its client has offered. */
 function createNode(): WebSocketServer {
-  return new WebSocketServer({ host: '127.0.0.1', port: 0 }).on('connection', (socket, { headers }) =>
-    socket.on('message', (data) => {
-      const body = { offered: headers['sec-websocket-protocol']?.split(/, ?/) }
-      socket.send(JSON.stringify({ id: JSON.parse(String(data)).id, status: 200, body }))
-    })
+  return new WebSocketServer({ host: '127.0.0.1', port: 0 }).on(
+    'connection',
+    (socket, { headers }) =>
+      socket.on('message', (data) => {
+        const body = { offered: headers['sec-websocket-protocol']?.split(/, ?/) }
+        socket.send(JSON.stringify({ id: JSON.parse(String(data)).id, status: 200, body }))
+      })
   )
 }
 
@@ -47,7 +49,8 @@ async function startSite(t: TestContext) {
     response.writeHead(502).end()
   )
   proxy.on('upgrade', (opening: IncomingMessage, socket: Socket, head: Buffer) => {
-    if (site.isUp) node.handleUpgrade(opening, socket, head, (ws) => node.emit('connection', ws, opening))
+    if (site.isUp)
+      node.handleUpgrade(opening, socket, head, (ws) => node.emit('connection', ws, opening))
     else socket.destroy()
   })
   proxy.on('connect', ({ headers, stream }: Http2ServerRequest) => {
@@ -80,7 +83,12 @@ async function startSite(t: TestContext) {
     for (const { near, far } of lines) for (const socket of [near, far]) socket.destroy()
   })
   const url = `https://127.0.0.1:${await listen(t, router)}`
-  const connection = new Connection([url], undefined, { ...TIMEOUTS, tick: 10, silent: 50, pong: 500 })
+  const connection = new Connection([url], undefined, {
+    ...TIMEOUTS,
+    tick: 10,
+    silent: 50,
+    pong: 500
+  })
   t.after(() => connection.close())
   const site = {
     url,
@@ -96,15 +104,19 @@ async function startSite(t: TestContext) {
   return site
 }
 
-test('a silent connection is closed, and the next one is a new TCP connection', WITH_TLS, async (t) => {
-  const { connection, cut, lines } = await startSite(t)
-  await connection.ask(GET, TERMS)
-  const dead = cut()
-  const { body } = await connection.ask(GET, TERMS)
-  assert.deepEqual(body.offered, ['halley.pieces', 'halley.types'])
-  assert.ok(lines.length > dead.length)
-  await until(() => dead.every(({ destroyed }) => destroyed))
-})
+test(
+  'a silent connection is closed, and the next one is a new TCP connection',
+  WITH_TLS,
+  async (t) => {
+    const { connection, cut, lines } = await startSite(t)
+    await connection.ask(GET, TERMS)
+    const dead = cut()
+    const { body } = await connection.ask(GET, TERMS)
+    assert.deepEqual(body.offered, ['halley.pieces', 'halley.types'])
+    assert.ok(lines.length > dead.length)
+    await until(() => dead.every(({ destroyed }) => destroyed))
+  }
+)
 
 test('a client that is closed does not wait for a silent node forever', WITH_TLS, async (t) => {
   const { connection, cut } = await startSite(t)
@@ -114,28 +126,41 @@ test('a client that is closed does not wait for a silent node forever', WITH_TLS
   await until(() => dead.every(({ destroyed }) => destroyed))
 })
 
-test('the client uses no dead connection that the program has left in the pool', WITH_TLS, async (t) => {
-  const site = await startSite(t)
-  await (await fetch(site.url)).bytes()
-  site.cut()
-  site.isUp = false
-  // Only the plain request of the diagnosis sees the status.
-  const brief = { ...TERMS, timeoutMs: 300 }
-  await eventually(() => assert.rejects(site.connection.ask(GET, brief), { message: /HTTP status 502/ }))
-  site.isUp = true
-  assert.equal((await site.connection.ask(GET, TERMS)).status, 200)
-})
-
-test('a WebSocket that the program has installed gets the standard arguments', WITH_TLS, async (t) => {
-  const { WebSocket } = globalThis
-  t.after(() => Object.assign(globalThis, { WebSocket }))
-  // Like that of jsdom, it takes no options in place of the subprotocols.
-  class StandardWebSocket extends OtherWebSocket {
-    constructor(url: string, protocols: string[]) {
-      super(url, [...protocols])
-    }
+test(
+  'the client uses no dead connection that the program has left in the pool',
+  WITH_TLS,
+  async (t) => {
+    const site = await startSite(t)
+    await (await fetch(site.url)).bytes()
+    site.cut()
+    site.isUp = false
+    // Only the plain request of the diagnosis sees the status.
+    const brief = { ...TERMS, timeoutMs: 300 }
+    await eventually(() =>
+      assert.rejects(site.connection.ask(GET, brief), { message: /HTTP status 502/ })
+    )
+    site.isUp = true
+    assert.equal((await site.connection.ask(GET, TERMS)).status, 200)
   }
-  Object.assign(globalThis, { WebSocket: StandardWebSocket })
-  const { connection } = await startSite(t)
-  assert.deepEqual((await connection.ask(GET, TERMS)).body.offered, ['halley.pieces', 'halley.types'])
-})
+)
+
+test(
+  'a WebSocket that the program has installed gets the standard arguments',
+  WITH_TLS,
+  async (t) => {
+    const { WebSocket } = globalThis
+    t.after(() => Object.assign(globalThis, { WebSocket }))
+    // Like that of jsdom, it takes no options in place of the subprotocols.
+    class StandardWebSocket extends OtherWebSocket {
+      constructor(url: string, protocols: string[]) {
+        super(url, [...protocols])
+      }
+    }
+    Object.assign(globalThis, { WebSocket: StandardWebSocket })
+    const { connection } = await startSite(t)
+    assert.deepEqual((await connection.ask(GET, TERMS)).body.offered, [
+      'halley.pieces',
+      'halley.types'
+    ])
+  }
+)

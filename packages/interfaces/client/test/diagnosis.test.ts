@@ -9,9 +9,14 @@ import { certify, NO_OPENSSL } from '../../../../test/support/certificate.ts'
 import { eventually } from '../../../../test/support/wait.ts'
 import { createClient } from '../src/index.ts'
 
-test('an untrusted certificate does not look like a node that is down', { skip: NO_OPENSSL }, async (t) => {
+test('an untrusted certificate does not look like a node that is down', {
+  skip: NO_OPENSSL
+}, async (t) => {
   const { cert, key } = certify(t)
-  const server = createServer({ cert: readFileSync(cert), key: readFileSync(key) }).listen(0, '127.0.0.1')
+  const server = createServer({ cert: readFileSync(cert), key: readFileSync(key) }).listen(
+    0,
+    '127.0.0.1'
+  )
   t.after(() => server.close())
   await once(server, 'listening')
   const nodes = [`https://127.0.0.1:${(server.address() as AddressInfo).port}`]

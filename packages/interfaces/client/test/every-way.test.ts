@@ -72,11 +72,16 @@ function byMethods(target: object, sign?: (key: string, asked: Asked) => Promise
       for await (const { value, error } of methods.watch(key, options))
         if (error !== undefined || value !== asked.after) return error ?? value
     const { value, ...others } = options
-    return (await (method === 'set' ? methods.set(key, value, others) : methods[method](key, options))).value
+    return (
+      await (method === 'set' ? methods.set(key, value, others) : methods[method](key, options))
+    ).value
   }
 }
 
-function byHttp(url: string, sign: (key: string, asked: Asked) => Promise<{ proof?: string }>): Way {
+function byHttp(
+  url: string,
+  sign: (key: string, asked: Asked) => Promise<{ proof?: string }>
+): Way {
   return async (key, asked) => {
     const { payload, wait, ifMatch, update, ...body } = asked.options ?? {}
     const [method, rest] = {
@@ -103,7 +108,9 @@ function byHttp(url: string, sign: (key: string, asked: Asked) => Promise<{ proo
     let state: string | undefined
     for await (const piece of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
       text += piece
-      state = text.match(/(?<=^data: ).*(?=\n)/gm)?.find((data) => !data.includes(`"value":${asked.after},`))
+      state = text
+        .match(/(?<=^data: ).*(?=\n)/gm)
+        ?.find((data) => !data.includes(`"value":${asked.after},`))
       if (state !== undefined) break
     }
     const { value, error } = JSON.parse(state ?? text)
@@ -116,7 +123,9 @@ function signer(node: HalleyNode, user: User | undefined) {
     if (user === undefined) return {}
     const op = method === 'get' || method === 'watch' ? 'get' : method === 'delete' ? method : 'put'
     const over = method === 'set' || method === 'deploy' ? method : undefined
-    return { proof: await prove(user, { op, key, over, ...given }, { ttl, aud: node.status().audience }) }
+    return {
+      proof: await prove(user, { op, key, over, ...given }, { ttl, aud: node.status().audience })
+    }
   }
 }
 

@@ -11,7 +11,8 @@ import { createClient, type KeySpace } from '../src/index.ts'
 const COUNTER = 'export default { count: 0, onUpdate() { comet.answer(++this.count) } }'
 
 const never = () => new Promise<never>(() => {})
-const noMajority = (details = {}) => new HalleyError('NO_MAJORITY', 'group 3 has no leader', details)
+const noMajority = (details = {}) =>
+  new HalleyError('NO_MAJORITY', 'group 3 has no leader', details)
 
 let node: HalleyNode
 
@@ -73,7 +74,8 @@ for (const [name, set] of Object.entries(FAULTS))
   })
 
 test('an event that leaves an invalid or oversized state has failed for certain, even if a node is silent', async (t) => {
-  const code = 'export default { onUpdate(size) { this.kept = size ? "x".repeat(size).split("") : () => 1 } }'
+  const code =
+    'export default { onUpdate(size) { this.kept = size ? "x".repeat(size).split("") : () => 1 } }'
   await node.ordered.deploy('spoiling', { code })
   const nodes = [await serve(t, { set: FAULTS['is silent'] }), await serve(t)]
   const failureOf = (size: number) =>
@@ -118,7 +120,10 @@ test('without a majority anywhere, the error says so, and whether the request ma
   // With `wait`, only the retries have a time limit, so a busy machine cannot end the call before its first answer.
   const get = (nodes: string[]) => connect(t, nodes, 100).get('key', { wait: '1m' })
   await assert.rejects(get([refusing]), { code: 'NO_MAJORITY', details: {} })
-  await assert.rejects(get([doubting, refusing]), { code: 'NO_MAJORITY', details: { outcome: 'unknown' } })
+  await assert.rejects(get([doubting, refusing]), {
+    code: 'NO_MAJORITY',
+    details: { outcome: 'unknown' }
+  })
 })
 
 test('a watch leaves a node without a majority', async (t) => {
@@ -155,7 +160,8 @@ test('each number is handed out once while the leader, which the client talks to
   await ordered.put('counter', { code: COUNTER })
   await until(async () =>
     (await ordered.groups()).every(
-      ({ members, outgoing }) => !outgoing && members.filter(({ state }) => state === 'current').length === 3
+      ({ members, outgoing }) =>
+        !outgoing && members.filter(({ state }) => state === 'current').length === 3
     )
   )
   const members = (await ordered.lookup('counter')).flatMap((id) => stops.get(id) ?? [])

@@ -25,7 +25,13 @@ type Notes = Record<
 >
 
 test('inherited names', async (t) => {
-  const node = await createNode({ n: 1, r: 1, w: 1, workers: 0, tuning: { requestTimeoutMs: LIMIT_MS } })
+  const node = await createNode({
+    n: 1,
+    r: 1,
+    w: 1,
+    workers: 0,
+    tuning: { requestTimeoutMs: LIMIT_MS }
+  })
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
   const user = await createUser()
   const client = createClient({ nodes: gateway.url, user, timeoutMs: LIMIT_MS })
@@ -86,15 +92,26 @@ test('inherited names', async (t) => {
         [`/v1/classes/${name}/a/all`, { method: 'POST' }],
         [`/v1/classes/notes/a/${name}`, { method: 'POST' }],
         [`/v1/objects/k?${name}=1`],
-        ['/v1/objects/k', { method: 'PUT', headers: { 'content-type': name }, body: '{"value":1}' }],
         [
           '/v1/objects/k',
-          { method: 'PUT', headers: { 'content-type': 'application/json' }, body: `{"value":1,"${name}":1}` }
+          { method: 'PUT', headers: { 'content-type': name }, body: '{"value":1}' }
+        ],
+        [
+          '/v1/objects/k',
+          {
+            method: 'PUT',
+            headers: { 'content-type': 'application/json' },
+            body: `{"value":1,"${name}":1}`
+          }
         ]
       ]
       for (const [path, init] of requests) {
         const response = await fetch(gateway.url + path, init)
-        assert.match(`${response.status} ${await response.text()}`, /^4\d\d .*"code":"[A-Z_]+"/s, path)
+        assert.match(
+          `${response.status} ${await response.text()}`,
+          /^4\d\d .*"code":"[A-Z_]+"/s,
+          path
+        )
       }
     })
   }

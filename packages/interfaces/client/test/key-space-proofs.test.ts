@@ -17,7 +17,8 @@ test('a proof holds only in the key space that it was made for', async (t) => {
   ]
   for (const { store, own, other } of spaces) {
     await store.put('who', { code: 'export default { onGet({ user }) { return user } }' })
-    const get = async (key: string) => store.get('who', { proof: await prove(user, { op: 'get', key }) })
+    const get = async (key: string) =>
+      store.get('who', { proof: await prove(user, { op: 'get', key }) })
     assert.equal((await get(own)).value, user.id)
     await assert.rejects(get(other), { code: 'PROOF_INVALID' })
   }

@@ -7,7 +7,13 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode, type HalleyNode } from 'halley'
-import { type Client, type ClientOptions, createClient, createUser, type KeySpace } from '../src/index.ts'
+import {
+  type Client,
+  type ClientOptions,
+  createClient,
+  createUser,
+  type KeySpace
+} from '../src/index.ts'
 import { type Proxy as FaultyProxy, startProxy } from './proxy.ts'
 
 const COUNTER = `export default {
@@ -36,8 +42,16 @@ const CASES: Record<string, (world: World, key: string) => Promise<void>> = {
   ) {
     const written = await at(0).put(key, { value: 1 })
     const read = await at(1).get(key)
-    assert.deepEqual([read.value, read.revision, (await other.get(key)).found], [1, written.revision, false])
-    const answers = [written, await at(2).set(key, 2), await at(3).delete(key), await at(0).set(key, 3)]
+    assert.deepEqual(
+      [read.value, read.revision, (await other.get(key)).found],
+      [1, written.revision, false]
+    )
+    const answers = [
+      written,
+      await at(2).set(key, 2),
+      await at(3).delete(key),
+      await at(0).set(key, 3)
+    ]
     const revisions = answers.flatMap(({ revision }) => revision ?? [])
     assert.equal(new Set(revisions).size, isOrdered ? 4 : 0)
     assert.deepEqual(
@@ -47,12 +61,16 @@ const CASES: Record<string, (world: World, key: string) => Promise<void>> = {
   },
   async 'conditions hold'({ at }, key) {
     const { context } = await at(0).put(key, { value: 1, ifAbsent: true })
-    await assert.rejects(at(1).put(key, { value: 2, ifAbsent: true }), { code: 'PRECONDITION_FAILED' })
+    await assert.rejects(at(1).put(key, { value: 2, ifAbsent: true }), {
+      code: 'PRECONDITION_FAILED'
+    })
     await at(2).put(key, { value: 3, ifMatch: context })
     await assert.rejects(at(3).delete(key, { ifMatch: context }), { code: 'PRECONDITION_FAILED' })
   },
   async 'concurrent updates all count'({ at, isOrdered }, key) {
-    const updates = [0, 1, 2, 3].map((node) => at(node).update<number>(key, (count = 0) => count + 1))
+    const updates = [0, 1, 2, 3].map((node) =>
+      at(node).update<number>(key, (count = 0) => count + 1)
+    )
     const results = await Promise.all(updates)
     assert.deepEqual(results.map(({ value }) => value).sort(), [1, 2, 3, 4])
     assert.ok(results.every(({ revision }) => (revision !== undefined) === isOrdered))
@@ -61,7 +79,10 @@ const CASES: Record<string, (world: World, key: string) => Promise<void>> = {
     const user = await createUser()
     await at(0, { user }).put(key, { code: COUNTER })
     for (const node of [0, 1, 2, 3])
-      assert.deepEqual((await at(node, { user }).set(key, 0, { update: true })).value, [node + 1, user.id])
+      assert.deepEqual((await at(node, { user }).set(key, 0, { update: true })).value, [
+        node + 1,
+        user.id
+      ])
     assert.equal((await at(1, { user }).get(key, { wait: '1m' })).value, 'later')
     await at(0, { user, token: 'token-to-operate' }).deploy(key, { code: `${COUNTER} // new` })
     assert.equal((await at(2, { user }).get(key)).value, 4)
@@ -119,11 +140,17 @@ test('both key spaces have the same interface', async (t) => {
       await t.test(`${isOrdered ? 'ordered' : 'always-writable'}: ${name}`, (t) => {
         const connect = (node: number, options?: ClientOptions): Client => {
           const { url } = proxies[node] as FaultyProxy
-          const client = createClient({ nodes: url, token: 'token-to-write', timeoutMs: 60_000, ...options })
+          const client = createClient({
+            nodes: url,
+            token: 'token-to-write',
+            timeoutMs: 60_000,
+            ...options
+          })
           t.after(() => client.close())
           return client
         }
-        const at: World['at'] = (...given) => (isOrdered ? connect(...given).ordered : connect(...given))
+        const at: World['at'] = (...given) =>
+          isOrdered ? connect(...given).ordered : connect(...given)
         const other = isOrdered ? connect(0) : connect(0).ordered
         return run({ isOrdered, proxies, at, other }, `${name}/${isOrdered}`)
       })

@@ -16,7 +16,10 @@ for (const [browser, subtle] of [
   test(`a browser ${browser} signs and verifies as any other`, async (t) => {
     const [native, other] = [await createUser(), await createUser()]
     const data = bytesOf('déjà vu')
-    const [signature, hash] = [await signText(native, 'déjà vu'), await signers.get(native)!.hash(data)]
+    const [signature, hash] = [
+      await signText(native, 'déjà vu'),
+      await signers.get(native)!.hash(data)
+    ]
     t.mock.getter(Object.getPrototypeOf(crypto), 'subtle', () => subtle)
 
     const user = await createUser(native.secret)
@@ -24,10 +27,12 @@ for (const [browser, subtle] of [
       [await signText(user, 'déjà vu'), await signers.get(user)!.hash(data)],
       [signature, hash]
     )
-    const isBy = ({ id }: { id: string }) => verify(fromBase64Url(id), fromBase64Url(signature), data)
+    const isBy = ({ id }: { id: string }) =>
+      verify(fromBase64Url(id), fromBase64Url(signature), data)
     assert.deepEqual([await isBy(user), await isBy(other)], [true, false])
     await createUser((await createUser()).secret)
     for (const secret of ['', 'a.b', user.secret.replace(user.id, other.id)])
       await assert.rejects(createUser(secret), { code: 'SECRET_INVALID' })
-    if (subtle === undefined) await assert.rejects(Cipher.of(createSecret()), { code: 'CRYPTO_MISSING' })
+    if (subtle === undefined)
+      await assert.rejects(Cipher.of(createSecret()), { code: 'CRYPTO_MISSING' })
   })

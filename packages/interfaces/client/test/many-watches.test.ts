@@ -55,7 +55,9 @@ for (const space of ['always-writable', 'ordered'])
     const objects = space === 'ordered' ? node.ordered : node
     await objects.set('board', { note: NOTE, n: 0 })
     const clients = Array.from({ length: 5 }, () => connected(t))
-    const watches = clients.map((client) => (space === 'ordered' ? client.ordered : client).watch('board'))
+    const watches = clients.map((client) =>
+      (space === 'ordered' ? client.ordered : client).watch('board')
+    )
     await nextOfAll(watches)
     const comparisons = countComparisons(t)
     // The results of the two spaces must differ, or the second test would find the first one's patch.
@@ -101,7 +103,9 @@ test('the watchers of an owned key share one patch', async (t) => {
   const parse = t.mock.method(JSON, 'parse')
   await owner.put(key, 'second')
   assert.deepEqual(await nextOfAll(watches), Array(5).fill('second'))
-  const entries = parse.mock.calls.filter(({ arguments: [text] }) => /^\[\{.*"signature"/.test(text))
+  const entries = parse.mock.calls.filter(({ arguments: [text] }) =>
+    /^\[\{.*"signature"/.test(text)
+  )
   assert.equal(entries.length, 2)
 })
 
@@ -119,10 +123,14 @@ for (const space of ['always-writable', 'ordered'])
     await objects.set('queued', 1)
     const released = Promise.withResolvers<void>()
     const watch = objects.watch.bind(objects)
-    const begun = t.mock.method(objects, 'watch', async function* (...given: Parameters<typeof watch>) {
-      await released.promise
-      yield* watch(...given)
-    })
+    const begun = t.mock.method(
+      objects,
+      'watch',
+      async function* (...given: Parameters<typeof watch>) {
+        await released.promise
+        yield* watch(...given)
+      }
+    )
     const timeOut = controlTimeout(t)
     const client = space === 'ordered' ? connected(t).ordered : connected(t)
     const watches = Array.from({ length: 600 }, () => client.watch('queued'))

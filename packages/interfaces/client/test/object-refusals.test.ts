@@ -6,7 +6,8 @@ import { createNode } from 'halley'
 import { createClient } from '../src/index.ts'
 
 // Halley has these codes too, and must not take them for its own.
-const refusing = (handler: string, code: string) => `${handler}() { throw new Refusal('${code}', 'not you') }`
+const refusing = (handler: string, code: string) =>
+  `${handler}() { throw new Refusal('${code}', 'not you') }`
 
 test('each handler that has a client can refuse with its own code', async (t) => {
   const node = await createNode({ n: 1, r: 1, w: 1 })

@@ -23,7 +23,9 @@ function objectsAt(reply: Reply): KeySpace {
 
 test('its siblings count as a conflict in a get', async () => {
   const headers = { 'halley-context': 'c' }
-  const result = await objectsAt({ status: 300, headers, body: { siblings, context: 'c' } }).get('k')
+  const result = await objectsAt({ status: 300, headers, body: { siblings, context: 'c' } }).get(
+    'k'
+  )
   assert.deepEqual(result, { found: true, siblings, context: 'c', isConflict: true })
   assert.throws(() => result.value, { code: 'CONFLICT', details: { context: 'c' } })
 })

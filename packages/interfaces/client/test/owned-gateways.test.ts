@@ -33,7 +33,8 @@ function gateway(answer: readonly SignedEntry[] | Error | 'silent') {
     watch(_, { signal }) {
       signals.push(signal)
       signal?.addEventListener('abort', () => states.end())
-      if (answer !== 'silent') states.show(answer instanceof Error ? { error: answer } : { value: answer })
+      if (answer !== 'silent')
+        states.show(answer instanceof Error ? { error: answer } : { value: answer })
       return states
     }
   }

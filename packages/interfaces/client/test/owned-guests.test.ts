@@ -1,7 +1,14 @@
 // What guests, strangers and peers can make a node do with an owned key, and how its owner gets the room back. Both nodes are homes.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { latestEntries, ownedKey, ownedRecord, parseRules, type SignedEntry, signedText } from '@halley/model'
+import {
+  latestEntries,
+  ownedKey,
+  ownedRecord,
+  parseRules,
+  type SignedEntry,
+  signedText
+} from '@halley/model'
 import { type ModifiedNode, startModifiedNodes } from '../../../../test/support/modified-nodes.ts'
 import { zeroNonceSigner } from '../../../../test/support/small-order.ts'
 import { LIMIT_MS } from '../../../../test/support/wait.ts'
@@ -35,11 +42,20 @@ async function newBook(rules: RuleChanges = { validator }): Promise<string> {
 
 function entryOf(user: User, key: string, terms: Partial<SignedEntry>): Promise<SignedEntry> {
   const body = JSON.stringify(HELLO)
-  return sign(user, key, { author: user.id, name: 'a', seq: Date.now(), kind: 'value', body, ...terms })
+  return sign(user, key, {
+    author: user.id,
+    name: 'a',
+    seq: Date.now(),
+    kind: 'value',
+    body,
+    ...terms
+  })
 }
 
 function entriesOf(user: User, key: string, length: number, terms: Partial<SignedEntry> = {}) {
-  return Promise.all(Array.from({ length }, (_, at) => entryOf(user, key, { name: String(at), ...terms })))
+  return Promise.all(
+    Array.from({ length }, (_, at) => entryOf(user, key, { name: String(at), ...terms }))
+  )
 }
 
 /** The code that the request ends with, and the signature checks and validator runs that it costs the home. */
@@ -47,7 +63,11 @@ async function costOf(request: () => Promise<string>): Promise<[string, number, 
   const counted = () => home.node.status().counters
   const { ownedSignatures: signatures = 0, ownedValidations: runs = 0 } = counted()
   const code = await request()
-  return [code, (counted().ownedSignatures ?? 0) - signatures, (counted().ownedValidations ?? 0) - runs]
+  return [
+    code,
+    (counted().ownedSignatures ?? 0) - signatures,
+    (counted().ownedValidations ?? 0) - runs
+  ]
 }
 
 function put(key: string, entries: readonly SignedEntry[]): Promise<string> {
@@ -73,7 +93,10 @@ test('a put costs no signature check unless it could be accepted, and ends at it
   const ofStranger = await entriesOf(eve, closed, 100)
   assert.deepEqual(await cost(closed, ofStranger), ['NOT_A_WRITER', 0, 0])
   const terms = { author: ann.id, name: '', kind: 'rules', seq: 2 * Date.now() } as const
-  const forgedRules = await entryOf(eve, closed, { ...terms, body: JSON.stringify({ writers: [eve.id] }) })
+  const forgedRules = await entryOf(eve, closed, {
+    ...terms,
+    body: JSON.stringify({ writers: [eve.id] })
+  })
   assert.deepEqual(await cost(closed, [...ofStranger, forgedRules]), ['SIGNATURE_INVALID', 1, 0])
 
   const ofGuest = await entriesOf(eve, book, 65)
@@ -82,7 +105,11 @@ test('a put costs no signature check unless it could be accepted, and ends at it
   assert.deepEqual(await cost(book, rivals), ['SUPERSEDED', 0, 0])
   const large = await entriesOf(eve, book, 10, { body: JSON.stringify('x'.repeat(65_000)) })
   assert.deepEqual(await cost(book, large), ['RECORD_FULL', 0, 0])
-  assert.deepEqual(await cost(book, await entriesOf(eve, book, 60, { body: '1' })), ['REFUSED', 1, 1])
+  assert.deepEqual(await cost(book, await entriesOf(eve, book, 60, { body: '1' })), [
+    'REFUSED',
+    1,
+    1
+  ])
   assert.deepEqual(await cost(book, ofGuest.slice(1)), ['stored', 64, 64])
   assert.deepEqual(await cost(book, ofGuest), ['stored', 1, 1])
 })
@@ -126,12 +153,16 @@ test('homes agree in any order of records, and keep what exceeds guestBytes', as
 })
 
 test('a validator that needs more than a trial still decides', async () => {
-  const sum = 'let sum = 0; for (let at = 0; at < 20; at++) sum += JSON.stringify("x".repeat(2000)).length'
+  const sum =
+    'let sum = 0; for (let at = 0; at < 20; at++) sum += JSON.stringify("x".repeat(2000)).length'
   const book = await newBook({
     validator: `export default { onValidate({ value }) { ${sum}; return value } }`
   })
   await as(bob).add(book, true)
-  await assert.rejects(as(bob).add(book, false), { code: 'REFUSED', message: /did not return true/ })
+  await assert.rejects(as(bob).add(book, false), {
+    code: 'REFUSED',
+    message: /did not return true/
+  })
 })
 
 test('guests write while a visitor floods the slow validators of made-up owners', async () => {
@@ -174,7 +205,9 @@ test('guestBytes bounds what a guest stores, with deletions and concurrent puts'
     { author: bob.id, entries: 1, bytes: 257 + JSON.stringify(HELLO).length }
   ])
   for (const guestBytes of [-1, 0.5, '1000' as never])
-    await assert.rejects(as(ann).share(book, { validator, guestBytes }), { code: 'REQUEST_INVALID' })
+    await assert.rejects(as(ann).share(book, { validator, guestBytes }), {
+      code: 'REQUEST_INVALID'
+    })
 })
 
 test('concurrent puts give a guest at most guestBytes for each node that takes them, and nothing more afterwards', async () => {
@@ -225,7 +258,11 @@ test('the owner sees and bans more made-up guests than the rules can list, and g
 
 test('a gateway cannot fill the memory of a reader with guests of its own', async () => {
   const key = `${ann.id}/flooded`
-  const rules = await entryOf(ann, key, { name: '', kind: 'rules', body: JSON.stringify({ validator }) })
+  const rules = await entryOf(ann, key, {
+    name: '',
+    kind: 'rules',
+    body: JSON.stringify({ validator })
+  })
   const real = await entryOf(bob, key, {})
   let answer = [rules, real]
   const items = new Map<string, string>()
@@ -263,7 +300,11 @@ test('a key of small order writes nothing, and an entry of one that is stored do
     '7v_______________________________________38'
   ]
   for (const author of authors)
-    assert.deepEqual(await costOf(() => put(key, [{ ...unsigned, author }])), ['SIGNATURE_INVALID', 0, 0])
+    assert.deepEqual(await costOf(() => put(key, [{ ...unsigned, author }])), [
+      'SIGNATURE_INVALID',
+      0,
+      0
+    ])
   await plant(key, [...(await home.node.owned.read(key)), unsigned])
   assert.equal(await put(key, [await entryOf(bob, key, {})]), 'stored')
   const { entries, forged } = await as(ann).get(key)

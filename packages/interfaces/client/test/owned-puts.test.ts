@@ -68,7 +68,10 @@ test('a state is the list of its entries, in the usual encoding', async () => {
   const entry = await entryOf('ä')
   for (const length of [1, 23, 24, 255, 256]) {
     const entries = Array.from({ length }, (_, seq) => ({ ...entry, seq }))
-    assert.deepEqual(ownedRecord(ownedKey(KEY), entries).siblings[0]?.state, encodeValue(entries, '', 1e6))
+    assert.deepEqual(
+      ownedRecord(ownedKey(KEY), entries).siblings[0]?.state,
+      encodeValue(entries, '', 1e6)
+    )
   }
 })
 
@@ -83,7 +86,8 @@ test('a signature that a client has verified fits no other entry or key', async 
     { kind: 'encrypted' },
     { body: '2' }
   ] as const
-  for (const change of changes) assert.equal(await signatures.isValid(KEY, { ...entry, ...change }), false)
+  for (const change of changes)
+    assert.equal(await signatures.isValid(KEY, { ...entry, ...change }), false)
 })
 
 test('a caller that changes the entries of a response changes nothing in the node', async (t) => {
@@ -99,7 +103,8 @@ function clientOf(shown: SignedEntry[]) {
   const checked: string[] = []
   const source = {
     read: async () => [...shown],
-    write: async (_: string, entries: readonly SignedEntry[]) => shown.push(...entries) && [...shown],
+    write: async (_: string, entries: readonly SignedEntry[]) =>
+      shown.push(...entries) && [...shown],
     watch: assert.fail as never
   }
   const isValid = async (_: string, { name }: SignedEntry) => checked.push(name) > 0

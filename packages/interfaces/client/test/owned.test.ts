@@ -34,7 +34,12 @@ const GUEST_BOOK = `export default {
 const nodes = await startModifiedNodes(4, {
   tuning: { replicaTimeoutMs: LIMIT_MS, requestTimeoutMs: LIMIT_MS }
 })
-const [front, honest, liar, accomplice] = nodes as [ModifiedNode, ModifiedNode, ModifiedNode, ModifiedNode]
+const [front, honest, liar, accomplice] = nodes as [
+  ModifiedNode,
+  ModifiedNode,
+  ModifiedNode,
+  ModifiedNode
+]
 const gateway = await startGateway(front.node, { host: '127.0.0.1', port: 0 })
 const [ann, bob, eve] = [await createUser(), await createUser(), await createUser()]
 let keys = 0
@@ -46,7 +51,12 @@ after(async () => {
 beforeEach(() => answerReadsWith(undefined))
 
 function clientOf(t: TestContext, user?: User, options: ClientOptions = {}): OwnedKeys {
-  const client = createClient({ nodes: gateway.url, timeoutMs: LIMIT_MS, ...(user && { user }), ...options })
+  const client = createClient({
+    nodes: gateway.url,
+    timeoutMs: LIMIT_MS,
+    ...(user && { user }),
+    ...options
+  })
   t.after(() => client.close())
   return client.owned
 }
@@ -82,7 +92,12 @@ function counted({ node }: ModifiedNode, name: CounterName): number {
 
 /** The liar sends a copy to the honest home. Returns the code of the refusal, or `stored`. */
 async function plant(key: string, record: ObjectRecord): Promise<string> {
-  const answer = await liar.ask(honest.node.id, { type: 'write', id: 0, key: ownedKey(key), record })
+  const answer = await liar.ask(honest.node.id, {
+    type: 'write',
+    id: 0,
+    key: ownedKey(key),
+    record
+  })
   return answer.type === 'failed' ? answer.failure.code : answer.type
 }
 
@@ -118,7 +133,11 @@ test('the owner writes, anybody reads and watches, and nobody else writes', asyn
   })
   assert.deepEqual((await watch.next()).value?.value, value)
   assert.deepEqual((await ownedKeys(honest.node).get(key)).value, value)
-  assert.equal((await front.node.get(key)).found, false, 'the ordinary key of that name is another one')
+  assert.equal(
+    (await front.node.get(key)).found,
+    false,
+    'the ordinary key of that name is another one'
+  )
   await owner.delete(key)
   assert.deepEqual((await watch.next()).value, {
     found: false,
@@ -147,8 +166,13 @@ test('wrong keys, options and values are refused with their cause', async (t) =>
   }
   await assert.rejects(owner.put(key, 1, { ttl: '1h' } as object), /no option "ttl"/)
   await assert.rejects(owner.put(key, 1, { secert: 'x' } as object), /nearest one is "secret"/)
-  await assert.rejects(owner.share(key, { writers: [] }, { singal: 1 } as object), /nearest one is "signal"/)
-  await assert.rejects(owner.put(key, 1, { secret: undefined } as object), { code: 'SECRET_INVALID' })
+  await assert.rejects(
+    owner.share(key, { writers: [] }, { singal: 1 } as object),
+    /nearest one is "signal"/
+  )
+  await assert.rejects(owner.put(key, 1, { secret: undefined } as object), {
+    code: 'SECRET_INVALID'
+  })
   await assert.rejects(owner.put(key, 'é'.repeat(40_000)), { code: 'VALUE_TOO_LARGE' })
   await assert.rejects(owner.share(key, { writers: ['bob'] }), { code: 'REQUEST_INVALID' })
   await assert.rejects(clientOf(t).put(key, 1), /with a `user`/)
@@ -162,7 +186,9 @@ test('neither the ordinary API nor a peer’s request gets around the signatures
   await assert.rejects(front.node.put(stored, { value: 'evil' }), { code: 'SIGNATURE_INVALID' })
   await assert.rejects(front.node.set(stored, 'evil'), { code: 'REQUEST_INVALID' })
   await assert.rejects(front.node.delete(stored), { code: 'REQUEST_INVALID' })
-  await assert.rejects(front.node.import(stored, [{ value: 'evil' }]), { code: 'SIGNATURE_INVALID' })
+  await assert.rejects(front.node.import(stored, [{ value: 'evil' }]), {
+    code: 'SIGNATURE_INVALID'
+  })
   const { record } = await settled(key)
   const request = { op: 'delete', key: stored, context: record.context } as const
   await liar.ask(honest.node.id, { type: 'request', id: 0, request, caller: { id: liar.node.id } })
@@ -189,7 +215,9 @@ test('a home refuses, counts and logs once what a node has forged, replayed or i
   ])
     assert.equal(await plant(key, recordOf(lie)), 'SIGNATURE_INVALID')
   assert.equal(counted(honest, 'ownedForged'), forged + 6)
-  const warnings = honest.events.filter(({ event, level }) => event === 'entry-refused' && level === 'warn')
+  const warnings = honest.events.filter(
+    ({ event, level }) => event === 'entry-refused' && level === 'warn'
+  )
   assert.deepEqual(
     warnings.map(({ details }) => details?.from).filter((from) => from === liar.node.id),
     [liar.node.id]
@@ -222,7 +250,10 @@ test('with two of three homes lying, a reader gets an authentic version or an er
   for (const lie of [altered, old.record, EMPTY_RECORD]) {
     answerReadsWith(lie)
     const { value } = await clientOf(t).get(key)
-    assert.ok(value === 'new' || (value === 'old' && lie === old.record), `a first reader got ${value}`)
+    assert.ok(
+      value === 'new' || (value === 'old' && lie === old.record),
+      `a first reader got ${value}`
+    )
     assert.equal((await clientOf(t).get(key, { everyHome: true })).value, 'new')
     assert.equal((await owner.get(key)).value, 'new')
   }
@@ -304,7 +335,9 @@ test('guests write what the validator accepts, and no node can add or change an 
   const texts = async () =>
     (await owner.get(key, { everyHome: true })).entries.map(({ value }) => value).sort()
   await owner.share(key, { validator: GUEST_BOOK })
-  await Promise.all(nodes.map(({ node }, at) => ownedKeys(node, { user: bob }).add(key, `hello ${at}`)))
+  await Promise.all(
+    nodes.map(({ node }, at) => ownedKeys(node, { user: bob }).add(key, `hello ${at}`))
+  )
   const { name } = await clientOf(t, eve).add(key, 'spam')
   assert.deepEqual(await texts(), ['hello 0', 'hello 1', 'hello 2', 'hello 3', 'spam'])
   await assert.rejects(clientOf(t, eve).add(key, 'far too long for this book'), { code: 'REFUSED' })
@@ -312,7 +345,8 @@ test('guests write what the validator accepts, and no node can add or change an 
   await assert.rejects(clientOf(t, eve).put(key, 'the value'), { code: 'NOT_A_WRITER' })
 
   const { entries, record } = await settled(key)
-  const withEntry = (entry: SignedEntry) => ownedRecord(ownedKey(key), [...entries.slice(0, -1), entry])
+  const withEntry = (entry: SignedEntry) =>
+    ownedRecord(ownedKey(key), [...entries.slice(0, -1), entry])
   assert.equal(
     await plant(key, withEntry({ ...(entries.at(-1) as SignedEntry), body: '"changed"' })),
     'SIGNATURE_INVALID'
@@ -321,13 +355,18 @@ test('guests write what the validator accepts, and no node can add or change an 
     await plant(key, withEntry(await entryOf(eve, key, { name: 'x', author: bob.id }))),
     'SIGNATURE_INVALID'
   )
-  assert.equal(await plant(key, withEntry(await entryOf(eve, key, { name: 'x', body: '7' }))), 'REFUSED')
+  assert.equal(
+    await plant(key, withEntry(await entryOf(eve, key, { name: 'x', body: '7' }))),
+    'REFUSED'
+  )
   await plant(key, ownedRecord(ownedKey(key), entries.slice(0, 1)))
   assert.deepEqual(await copyAt(honest, key), record)
 
   await owner.share(key, { validator: GUEST_BOOK, banned: [eve.id] })
   assert.equal((await texts()).includes('spam'), false)
-  await owner.share(key, { validator: `export default { onValidate: ({ value }) => value > 'hello 1' }` })
+  await owner.share(key, {
+    validator: `export default { onValidate: ({ value }) => value > 'hello 1' }`
+  })
   assert.equal((await texts()).includes('hello 1'), false)
   assert.equal((await texts()).includes('hello 2'), true)
 })
@@ -349,7 +388,11 @@ test('a validator that is impure, endless or broken accepts nothing', async (t) 
 })
 
 test('guests that fill a key displace neither each other nor the owner', async (t) => {
-  const [key, owner, guest] = [await newKey(), clientOf(t, ann), ownedKeys(front.node, { user: eve })]
+  const [key, owner, guest] = [
+    await newKey(),
+    clientOf(t, ann),
+    ownedKeys(front.node, { user: eve })
+  ]
   await owner.share(key, { validator: 'export default { onValidate: () => true }' })
   for (let at = 0; at < 9; at++) await guest.add(key, 'x'.repeat(65_000))
   await assert.rejects(guest.add(key, 'x'.repeat(65_000)), { code: 'RECORD_FULL' })
@@ -370,7 +413,12 @@ test('homes that a flood has filled with different guests keep out neither the o
   const homes = [honest, liar, accomplice]
   const records = await Promise.all(homes.map((_, at) => flooded(10 * at)))
   const planted = homes.map(({ node }, at) =>
-    front.ask(node.id, { type: 'write', id: 0, key: ownedKey(key), record: records[at] as ObjectRecord })
+    front.ask(node.id, {
+      type: 'write',
+      id: 0,
+      key: ownedKey(key),
+      record: records[at] as ObjectRecord
+    })
   )
   await Promise.all(planted)
   for (const record of records) {
@@ -392,7 +440,11 @@ function readerBehind(edit: { of: (entries: SignedEntry[]) => SignedEntry[] }): 
 }
 
 test('new rules hide no entry that they have not removed, however many a reader has missed', async (t) => {
-  const [key, owner, gateway] = [await newKey(), clientOf(t, ann), { of: (all: SignedEntry[]) => all }]
+  const [key, owner, gateway] = [
+    await newKey(),
+    clientOf(t, ann),
+    { of: (all: SignedEntry[]) => all }
+  ]
   const [reader, rules] = [readerBehind(gateway), { writers: [bob.id], validator: GUEST_BOOK }]
   const withhold = (user?: User) => {
     gateway.of = (all) => all.filter(({ author }) => author !== user?.id)
@@ -417,7 +469,10 @@ test('new rules hide no entry that they have not removed, however many a reader 
 })
 
 test('entries stay removed when their authors get their rights back, even if their clocks are ahead', async (t) => {
-  const [open, owner] = [{ writers: [bob.id], validator: GUEST_BOOK, banned: null }, clientOf(t, ann)]
+  const [open, owner] = [
+    { writers: [bob.id], validator: GUEST_BOOK, banned: null },
+    clientOf(t, ann)
+  ]
   for (const [user, name, closed] of [
     [bob, '', { writers: null }],
     [bob, 'note', { banned: [bob.id] }],
@@ -519,14 +574,21 @@ test('a ban outweighs the list of writers, and a validator has to be source code
   const [key, owner] = [await newKey(), clientOf(t, ann)]
   await owner.share(key, { writers: [bob.id], banned: [bob.id] })
   await assert.rejects(clientOf(t, bob).put(key, 1), { code: 'NOT_A_WRITER' })
-  await assert.rejects(owner.share(key, { validator: 'export default { (' }), { code: 'CODE_INVALID' })
+  await assert.rejects(owner.share(key, { validator: 'export default { (' }), {
+    code: 'CODE_INVALID'
+  })
   for (const validator of ['', () => true])
-    await assert.rejects(owner.share(key, { validator: validator as string }), { code: 'REQUEST_INVALID' })
+    await assert.rejects(owner.share(key, { validator: validator as string }), {
+      code: 'REQUEST_INVALID'
+    })
 })
 
 test('a forged entry of a guest is left out and counted', async () => {
   const key = await newKey()
-  const rules = await entryOf(ann, key, { kind: 'rules', body: JSON.stringify({ validator: GUEST_BOOK }) })
+  const rules = await entryOf(ann, key, {
+    kind: 'rules',
+    body: JSON.stringify({ validator: GUEST_BOOK })
+  })
   const forgery = { ...(await entryOf(eve, key, { name: 'a' })), author: bob.id }
   const lying = new OwnedKeys({ ...front.node.owned, read: async () => [rules, forgery] }, {})
   const { entries, forged, skipped } = await lying.get(key)
@@ -541,12 +603,16 @@ test('nodes store a private value that they cannot read, and that nobody can cla
   const { entries, record } = await settled(key)
   assert.doesNotMatch(Buffer.from(record.siblings[0]?.state ?? []).toString(), /the plan|agreed/)
   const { body } = entries.at(-1) as SignedEntry
-  await front.node.owned.write(key, [await entryOf(eve, key, { name: 'reply', kind: 'encrypted', body })])
+  await front.node.owned.write(key, [
+    await entryOf(eve, key, { name: 'reply', kind: 'encrypted', body })
+  ])
   await clientOf(t, eve).add(key, 'in the clear')
   const { value, entries: replies, skipped } = await clientOf(t).get(key, { secret })
   assert.deepEqual([value, replies.map(({ author }) => author), skipped], ['the plan', [bob.id], 2])
   await assert.rejects(clientOf(t).get(key), { code: 'DECRYPTION_FAILED' })
-  await assert.rejects(clientOf(t).get(key, { secret: createSecret() }), { code: 'DECRYPTION_FAILED' })
+  await assert.rejects(clientOf(t).get(key, { secret: createSecret() }), {
+    code: 'DECRYPTION_FAILED'
+  })
 })
 
 test('an export carries the signatures into another network, where they survive a restart and roll nothing back', async (t) => {
@@ -597,7 +663,12 @@ test('a visitor of a single node demands only the numbers that it has named', as
   const [home, user] = [await createNode({ n: 1, workers: 1 }), await createUser()]
   t.after(() => home.stop())
   const visit = async (named = {}) => {
-    const visitor = await createNode({ ...named, bootstrap: home.addresses(), visitor: true, workers: 1 })
+    const visitor = await createNode({
+      ...named,
+      bootstrap: home.addresses(),
+      visitor: true,
+      workers: 1
+    })
     t.after(() => visitor.stop())
     return ownedKeys(visitor, { user })
   }

@@ -31,7 +31,8 @@ export function useIssues(client: Client, team: string | undefined) {
   const issues = client.queries<typeof Issue>('issue')
   usePaginatedQuery(issues.all).items[0]!.fields.title satisfies string
   usePaginatedQuery(issues.titles, 'red', undefined).items[0]!.title satisfies string
-  usePaginatedQuery(team !== undefined && issues.titles, team ?? '', 'a').items[0]!.title satisfies string
+  usePaginatedQuery(team !== undefined && issues.titles, team ?? '', 'a').items[0]!
+    .title satisfies string
   // @ts-expect-error the cursor would be taken for the prefix
   usePaginatedQuery(issues.titles, 'red')
   // @ts-expect-error an argument of another type

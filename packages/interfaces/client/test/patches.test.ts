@@ -5,13 +5,29 @@ import { differences } from '@halley/gateway'
 import { createPrng, type Prng } from '@halley/model'
 import { applyPatch } from '../src/patch.ts'
 
-const NAMES = ['a', 'b', 'key', 'id', '', '0', '7', '10', '4294967290', 'a/b', '~1', 'length', 'toString']
+const NAMES = [
+  'a',
+  'b',
+  'key',
+  'id',
+  '',
+  '0',
+  '7',
+  '10',
+  '4294967290',
+  'a/b',
+  '~1',
+  'length',
+  'toString'
+]
 
 function drawn(prng: Prng, depth: number): unknown {
   const parts = () => Array.from({ length: prng.below(7) }, () => drawn(prng, depth - 1))
   if (depth === 0 || prng.chance(0.2))
     return prng.pick([null, 0, 1, 'long '.repeat(60), 'longer '.repeat(60)])
-  return prng.chance(0.5) ? parts() : Object.fromEntries(parts().map((part) => [prng.pick(NAMES), part]))
+  return prng.chance(0.5)
+    ? parts()
+    : Object.fromEntries(parts().map((part) => [prng.pick(NAMES), part]))
 }
 
 function changed(prng: Prng, json: unknown): unknown {
@@ -59,7 +75,9 @@ test('the patch for a page of rows has only the rows that have changed', () => {
 
 test('a patch cannot reach a prototype', () => {
   for (const path of ['/__proto__/polluted', '/constructor/prototype/polluted', '/__proto__'])
-    assert.throws(() => applyPatch({}, [{ op: 'add', path, value: true }]), { code: 'ANSWER_INVALID' })
+    assert.throws(() => applyPatch({}, [{ op: 'add', path, value: true }]), {
+      code: 'ANSWER_INVALID'
+    })
   const move = { op: 'move', from: '/constructor', path: '/constructor' }
   const add = { op: 'add', path: '/constructor/prototype/polluted', value: true }
   assert.throws(() => applyPatch({}, [move, add]), { code: 'ANSWER_INVALID' })
@@ -93,5 +111,7 @@ test('the work of a comparison is bounded, however long the paths are and howeve
 
 test('a megabyte of rows still gets a small patch', () => {
   const rows = Array.from({ length: 2_000 }, (_, id) => ({ id, note: 'n'.repeat(500) }))
-  assert.deepEqual(differences({ rows }, { rows: rows.slice(1) }), [{ op: 'remove', path: '/rows/0' }])
+  assert.deepEqual(differences({ rows }, { rows: rows.slice(1) }), [
+    { op: 'remove', path: '/rows/0' }
+  ])
 })

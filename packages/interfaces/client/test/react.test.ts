@@ -95,7 +95,14 @@ async function bundle(platform: 'node' | 'browser', main: string): Promise<strin
   const contents = `import { createClient } from '../src/index.ts'\n${APP}\n${main}`
   const { outputFiles } = await build({
     stdin: { contents, loader: 'jsx', resolveDir: fileURLToPath(new URL('.', import.meta.url)) },
-    ...{ bundle: true, write: false, format: 'esm', jsx: 'automatic', platform, logLevel: 'silent' },
+    ...{
+      bundle: true,
+      write: false,
+      format: 'esm',
+      jsx: 'automatic',
+      platform,
+      logLevel: 'silent'
+    },
     ...(platform === 'node' && { banner: { js: 'const require = process.getBuiltinModule' } })
   })
   return outputFiles[0]!.text
@@ -143,7 +150,9 @@ test('hooks', { skip: NO_BROWSER }, async (t) => {
   page.on(
     'console',
     (line) =>
-      line.type() === 'error' && !/WebSocket|Failed to load/.test(line.text()) && complaints.push(line.text())
+      line.type() === 'error' &&
+      !/WebSocket|Failed to load/.test(line.text()) &&
+      complaints.push(line.text())
   )
   await page.goto(origin)
   await page.addScriptTag({ content: script, type: 'module' })
@@ -211,14 +220,20 @@ test('hooks', { skip: NO_BROWSER }, async (t) => {
     await shows(`user: ["${ISSUER}#ann","admin"]`)
   })
 
-  await t.test('they survive a reconnect, follow their arguments, and end with their component', async () => {
-    await gateway.stop()
-    await game.add!(1)
-    gateway = await startGateway(node, { ...options, port: Number(new URL(gateway.url).port) })
-    await shows('score: 6', 'room: joined [[2,3],[]]')
-    await page.getByRole('button', { name: 'tenfold' }).click()
-    await shows('score: 60', 'later: joined NOT_JOINED')
-    await until(async () => (await node.classes.connections('game', 'a')).count === 0, 'the room to be left')
-  })
+  await t.test(
+    'they survive a reconnect, follow their arguments, and end with their component',
+    async () => {
+      await gateway.stop()
+      await game.add!(1)
+      gateway = await startGateway(node, { ...options, port: Number(new URL(gateway.url).port) })
+      await shows('score: 6', 'room: joined [[2,3],[]]')
+      await page.getByRole('button', { name: 'tenfold' }).click()
+      await shows('score: 60', 'later: joined NOT_JOINED')
+      await until(
+        async () => (await node.classes.connections('game', 'a')).count === 0,
+        'the room to be left'
+      )
+    }
+  )
   assert.deepEqual(complaints, [])
 })

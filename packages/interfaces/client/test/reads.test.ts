@@ -65,10 +65,13 @@ test('reads on real nodes', async (t) => {
   await org.set(['ann'])
   const rows = Array.from({ length: 12 }, (_, at) => at)
 
-  await t.test('a call keeps its rows, also if it outgrows its thread between two reads', async () => {
-    for (const work of [0, 0, 500_000, 0]) await project.add(work)
-    assert.deepEqual(await project.list('ann'), rows)
-  })
+  await t.test(
+    'a call keeps its rows, also if it outgrows its thread between two reads',
+    async () => {
+      for (const work of [0, 0, 500_000, 0]) await project.add(work)
+      assert.deepEqual(await project.list('ann'), rows)
+    }
+  )
 
   await t.test('a watcher pays for the reads of each run, also of one that throws', async (t) => {
     const paid: number[] = []
@@ -88,32 +91,35 @@ test('reads on real nodes', async (t) => {
     }
   })
 
-  await t.test('a hook shows no value after a refusal, and shows it again when that is lifted', async (t) => {
-    const { ids } = client.queries<{ ids(user: string): Promise<string[]> }>('project')
-    const shown: Live<unknown>[] = []
-    for (const [at, method] of [project.list, ids].entries()) {
-      const start = keepLive<unknown>(client, {
-        async run(show, signal) {
-          const states = method.watch('ann')
-          signal.addEventListener('abort', () => void states.return())
-          for await (const state of states) show(state)
-        },
-        followsUser: true
-      })
-      t.after(start((live) => shown.splice(at, 1, live)).stop)
-      await until(() => shown[at]?.value !== undefined, 'the first value')
+  await t.test(
+    'a hook shows no value after a refusal, and shows it again when that is lifted',
+    async (t) => {
+      const { ids } = client.queries<{ ids(user: string): Promise<string[]> }>('project')
+      const shown: Live<unknown>[] = []
+      for (const [at, method] of [project.list, ids].entries()) {
+        const start = keepLive<unknown>(client, {
+          async run(show, signal) {
+            const states = method.watch('ann')
+            signal.addEventListener('abort', () => void states.return())
+            for await (const state of states) show(state)
+          },
+          followsUser: true
+        })
+        t.after(start((live) => shown.splice(at, 1, live)).stop)
+        await until(() => shown[at]?.value !== undefined, 'the first value')
+      }
+      await org.set([])
+      await until(() => shown.every(({ error }) => error?.code === 'FORBIDDEN'), 'the refusals')
+      assert.deepEqual(
+        shown.map(({ value }) => value),
+        [undefined, undefined]
+      )
+      await org.set(['ann'])
+      await until(() => shown.every(({ error }) => error === undefined), 'the values')
+      assert.deepEqual(
+        shown.map(({ value }) => value),
+        [rows, ['p']]
+      )
     }
-    await org.set([])
-    await until(() => shown.every(({ error }) => error?.code === 'FORBIDDEN'), 'the refusals')
-    assert.deepEqual(
-      shown.map(({ value }) => value),
-      [undefined, undefined]
-    )
-    await org.set(['ann'])
-    await until(() => shown.every(({ error }) => error === undefined), 'the values')
-    assert.deepEqual(
-      shown.map(({ value }) => value),
-      [rows, ['p']]
-    )
-  })
+  )
 })

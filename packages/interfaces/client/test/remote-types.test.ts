@@ -42,7 +42,10 @@ test('an instance can be returned from an async function, and refuses bad input 
   const client = createClient()
   client.close()
   const seats = await Promise.resolve(client.object<Seats>('seats', 'concert'))
-  await assert.rejects(seats.book(/a/ as never), { code: 'VALUE_INVALID', message: /arguments\[0\]/ })
+  await assert.rejects(seats.book(/a/ as never), {
+    code: 'VALUE_INVALID',
+    message: /arguments\[0\]/
+  })
   await assert.rejects(seats.book(1, 'x'.repeat(70_000)), { code: 'VALUE_TOO_LARGE' })
   await assert.rejects(client.object<Seats>('seats', '').book(1), { code: 'KEY_INVALID' })
   await assert.rejects(
@@ -52,5 +55,7 @@ test('an instance can be returned from an async function, and refuses bad input 
       .next(),
     { code: 'KEY_INVALID' }
   )
-  assert.throws(() => client.object('seats', 'a', { user: 'ann' } as never), { code: 'REQUEST_INVALID' })
+  assert.throws(() => client.object('seats', 'a', { user: 'ann' } as never), {
+    code: 'REQUEST_INVALID'
+  })
 })

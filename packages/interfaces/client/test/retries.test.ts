@@ -37,16 +37,18 @@ after(async () => {
   await rm(folder, { recursive: true })
 })
 
-const CALLS: Record<string, (client: Client, key: string, context: string) => Promise<{ value?: unknown }>> =
-  {
-    put: (client, key) => client.put(key, { value: 1, update: true }),
-    context: (client, key, context) => client.put(key, { value: 1, context, update: true }),
-    ifMatch: (client, key, ifMatch) => client.put(key, { value: 1, ifMatch, update: true }),
-    exists: (client, key) => client.put(key, { value: 1, ifMatch: '*', update: true }),
-    set: (client, key) => client.set(key, 1, { update: true, ttl: 'keep' }),
-    get: (client, key) => client.get(key, { payload: 1 }),
-    delete: (client, key) => client.delete(key)
-  }
+const CALLS: Record<
+  string,
+  (client: Client, key: string, context: string) => Promise<{ value?: unknown }>
+> = {
+  put: (client, key) => client.put(key, { value: 1, update: true }),
+  context: (client, key, context) => client.put(key, { value: 1, context, update: true }),
+  ifMatch: (client, key, ifMatch) => client.put(key, { value: 1, ifMatch, update: true }),
+  exists: (client, key) => client.put(key, { value: 1, ifMatch: '*', update: true }),
+  set: (client, key) => client.set(key, 1, { update: true, ttl: 'keep' }),
+  get: (client, key) => client.get(key, { payload: 1 }),
+  delete: (client, key) => client.delete(key)
+}
 
 test('a call has one effect and its answer, whether its request or its answer is lost', async (t) => {
   const proxy = await startProxy(t, gateway.url)

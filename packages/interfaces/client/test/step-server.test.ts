@@ -14,14 +14,25 @@ const secretOf = (key: Buffer) => `whsec_${key.toString('base64')}`
 const callOf = (name: string, ...args: unknown[]) =>
   JSON.stringify({ name, key: `key of ${args[0]}`, args: args.map((value) => ({ value })) })
 
-function signed(body: string, { keys = [KEY], timestamp = `${Math.floor(Date.now() / 1_000)}` } = {}) {
-  const sign = (key: Buffer) => createHmac('sha256', key).update(`id.${timestamp}.${body}`).digest('base64')
+function signed(
+  body: string,
+  { keys = [KEY], timestamp = `${Math.floor(Date.now() / 1_000)}` } = {}
+) {
+  const sign = (key: Buffer) =>
+    createHmac('sha256', key).update(`id.${timestamp}.${body}`).digest('base64')
   const signature = keys.map((key) => `v1,${sign(key)}`).join(' ')
-  const headers = { 'webhook-id': 'id', 'webhook-timestamp': timestamp, 'webhook-signature': signature }
+  const headers = {
+    'webhook-id': 'id',
+    'webhook-timestamp': timestamp,
+    'webhook-signature': signature
+  }
   return { method: 'POST', headers, body }
 }
 
-async function listen(t: TestContext, listener: Parameters<typeof createServer>[1]): Promise<string> {
+async function listen(
+  t: TestContext,
+  listener: Parameters<typeof createServer>[1]
+): Promise<string> {
   const server = createServer(listener).listen(0, '127.0.0.1')
   t.after(() => server.close().closeAllConnections())
   await once(server, 'listening')
@@ -66,12 +77,22 @@ for (const entrance of ['node:http', 'fetch']) {
         unverified(signed(add, time), /its clock/)
       ),
       ...['missing', 'inherited', 'limit', 'constructor', 'toString', '__proto__'].map(
-        (name): Case => [signed(callOf(name)), 404, 'STEP_UNKNOWN', new RegExp(`no function ${name}$`)]
+        (name): Case => [
+          signed(callOf(name)),
+          404,
+          'STEP_UNKNOWN',
+          new RegExp(`no function ${name}$`)
+        ]
       ),
       ...['{', 'null', '{"name":"add"}', callOf('add', { $bigint: 'x' })].map(
         (body): Case => [signed(body), 400, 'REQUEST_INVALID', /not from steps\(\)/]
       ),
-      [signed(callOf('add', 'x'.repeat(2 ** 19))), 413, 'VALUE_TOO_LARGE', /more than 1048576 bytes/]
+      [
+        signed(callOf('add', 'x'.repeat(2 ** 19))),
+        413,
+        'VALUE_TOO_LARGE',
+        /more than 1048576 bytes/
+      ]
     ]
     for (const [init, status, code, why] of cases) {
       const { message, ...answer } = await post(init)
@@ -127,6 +148,8 @@ test('steps() refuses a bad URL or option, and its steps need a workflow', async
 
 test('a body that middleware has read is named as the cause', async (t) => {
   const server = serveSteps({ one: () => 1 }, { secret: secretOf(KEY), onError: () => {} })
-  const url = await listen(t, (request, response) => buffer(request).then(() => server(request, response)))
+  const url = await listen(t, (request, response) =>
+    buffer(request).then(() => server(request, response))
+  )
   assert.match(await (await fetch(url, signed(callOf('one')))).text(), /let no middleware read it/)
 })

@@ -26,7 +26,10 @@ const stops: (() => Promise<void>)[] = []
 
 before(async () => {
   for (let at = 0; at < 2; at++) {
-    const node = await createNode({ ...QUORUM, bootstrap: nodes.flatMap((other) => other.addresses()) })
+    const node = await createNode({
+      ...QUORUM,
+      bootstrap: nodes.flatMap((other) => other.addresses())
+    })
     const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
     nodes.push(node)
     urls.push(gateway.url)
@@ -56,19 +59,31 @@ test('an object belongs to its user, through any node', async (t) => {
   const maker = await createUser()
   const again = await createUser(maker.secret)
   assert.equal(again.id, maker.id)
-  const [one, other] = urls.map((url, at) => connected(t, { nodes: url, user: at === 0 ? maker : again }))
+  const [one, other] = urls.map((url, at) =>
+    connected(t, { nodes: url, user: at === 0 ? maker : again })
+  )
   const stranger = connected(t, { nodes: urls, user: await createUser() })
   const nobody = connected(t, { nodes: urls })
   for (const key of ['mine', 'also mine', 'ä & ö']) {
     await one?.put(key, { code: OWNED, value: { list: [1n, -0.5, 'ü'] }, ttl: '8h', n: 2 })
     const { context } = (await other?.get(key)) ?? {}
-    await other?.put(key, { value: { text: 'new' }, update: true, ...(context && { ifMatch: context }) })
+    await other?.put(key, {
+      value: { text: 'new' },
+      update: true,
+      ...(context && { ifMatch: context })
+    })
     for (const client of [stranger, nobody]) {
-      await assert.rejects(client.put(key, { value: { text: 'stolen' }, update: true }), { code: 'REFUSED' })
+      await assert.rejects(client.put(key, { value: { text: 'stolen' }, update: true }), {
+        code: 'REFUSED'
+      })
       await assert.rejects(client.delete(key), { code: 'REFUSED' })
     }
     const payload = { deep: [new Uint8Array([1]), null] }
-    assert.deepEqual((await one?.get(key, { payload }))?.value, { text: 'new', user: maker.id, payload })
+    assert.deepEqual((await one?.get(key, { payload }))?.value, {
+      text: 'new',
+      user: maker.id,
+      payload
+    })
     assert.equal((await nobody.get<{ user?: string }>(key)).value?.user, undefined)
     assert.equal((await other?.delete(key))?.found, true)
   }
@@ -107,7 +122,9 @@ test('a signed put keeps the numbers of the quorum that it does not name', async
   type Options = { value: number; n?: number; r?: number; w: number }
   const ways = [
     (key: string, options: Options) => client.put<number>(key, options),
-    ...nodes.map((node) => (key: string, options: Options) => node.put<number>(key, { ...options, user }))
+    ...nodes.map(
+      (node) => (key: string, options: Options) => node.put<number>(key, { ...options, user })
+    )
   ]
   for (const [at, put] of ways.entries()) {
     const key = `numbers ${at}`
@@ -136,7 +153,10 @@ test('a signed write is made once, however often and wherever it is sent', async
 /** The proof with another header and further claims, as a JWT library would sign it. */
 function resigned({ secret }: User, proof: string, header: object, more: object = {}): string {
   const [x = '', d = ''] = secret.split('.')
-  const claims = { ...JSON.parse(Buffer.from(proof.split('.')[1] ?? '', 'base64url').toString()), ...more }
+  const claims = {
+    ...JSON.parse(Buffer.from(proof.split('.')[1] ?? '', 'base64url').toString()),
+    ...more
+  }
   const text = [header, claims]
     .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
     .join('.')
@@ -159,7 +179,12 @@ test('a proof may be written as JWT libraries do', async () => {
     { kid: 'mine', alg: 'Ed25519' }
   ])
     assert.equal(await get(header, { exp: now + 200, aud: nodes[1]?.status().cluster?.id }), 'ok')
-  for (const header of [{ typ }, { alg: 'HS256', typ }, { alg, typ: 'dpop+jwt' }, { alg, crit: ['b64'] }])
+  for (const header of [
+    { typ },
+    { alg: 'HS256', typ },
+    { alg, typ: 'dpop+jwt' },
+    { alg, crit: ['b64'] }
+  ])
     assert.equal(await get(header), 'PROOF_INVALID')
   for (const more of [{ exp: now - 1 }, { nbf: now + 200 }])
     assert.equal(await get({ alg }, more), 'PROOF_EXPIRED')
@@ -204,7 +229,11 @@ test('a signature is good for one cluster, and a client follows its node into an
     code: 'PROOF_INVALID',
     message: /another cluster/
   })
-  const bound = connected(t, { nodes: gateway.url, user, cluster: node.status().cluster?.id as string })
+  const bound = connected(t, {
+    nodes: gateway.url,
+    user,
+    cluster: node.status().cluster?.id as string
+  })
   await bound.get('k')
   node = other
   await client.get('k')
@@ -212,7 +241,10 @@ test('a signature is good for one cluster, and a client follows its node into an
 })
 
 test('the object of the manual belongs to its maker', async (t) => {
-  const page = await readFile(new URL('../../../../docs/build/objects/guarding.md', import.meta.url), 'utf8')
+  const page = await readFile(
+    new URL('../../../../docs/build/objects/guarding.md', import.meta.url),
+    'utf8'
+  )
   const code = page
     .split('```')
     .find((block) => block.includes('this.owner'))
@@ -227,7 +259,9 @@ test('the object of the manual belongs to its maker', async (t) => {
   await assert.rejects(stranger.put('page', { code }), { code: 'REFUSED' })
   for (const client of [nobody, stranger]) {
     await assert.rejects(client.delete('page'), { code: 'REFUSED' })
-    await assert.rejects(client.set('page', { text: 'taken' }, { update: true }), { code: 'REFUSED' })
+    await assert.rejects(client.set('page', { text: 'taken' }, { update: true }), {
+      code: 'REFUSED'
+    })
   }
   assert.equal((await nobody.get<{ text: string }>('page')).value?.text, 'mine')
   assert.equal((await maker.delete('page')).found, true)
@@ -241,7 +275,9 @@ test('a signature is good for some minutes', async (t) => {
     const clock = t.mock.method(Date, 'now', () => now + minutes * 60_000)
     const proof = await prove(user, { op: 'get', key: 'k' })
     clock.mock.restore()
-    await assert.rejects(nodes[0]?.get('k', { proof }) as Promise<unknown>, { code: 'PROOF_EXPIRED' })
+    await assert.rejects(nodes[0]?.get('k', { proof }) as Promise<unknown>, {
+      code: 'PROOF_EXPIRED'
+    })
   }
   assert.equal((await client.get('none')).found, false)
   await assert.rejects(createUser('x.y'), { code: 'SECRET_INVALID' })
@@ -276,16 +312,26 @@ test('a node that lies about a user is found out by the coordinator', async (t) 
     { op: 'delete', key: 'account' }
   ]
   for (const [id, request] of lies.entries())
-    liar.send('node-1', encodeMessage({ type: 'request', id, request, caller: { id: 'liar', proof } }))
+    liar.send(
+      'node-1',
+      encodeMessage({ type: 'request', id, request, caller: { id: 'liar', proof } })
+    )
   while (answers.length < lies.length) await setImmediate()
   for (const answer of answers) assert.equal(!answer.ok && answer.failure.code, 'PROOF_INVALID')
 })
 
 test('a key of small order is no user', async () => {
-  const [header, claims = ''] = (await prove(await createUser(), { op: 'get', key: 'k' })).split('.')
-  const weak = { ...JSON.parse(Buffer.from(claims, 'base64url').toString()), sub: `AQ${'A'.repeat(41)}` }
-  const proof = [header, Buffer.from(JSON.stringify(weak)).toString('base64url'), `AQ${'A'.repeat(84)}`].join(
+  const [header, claims = ''] = (await prove(await createUser(), { op: 'get', key: 'k' })).split(
     '.'
   )
+  const weak = {
+    ...JSON.parse(Buffer.from(claims, 'base64url').toString()),
+    sub: `AQ${'A'.repeat(41)}`
+  }
+  const proof = [
+    header,
+    Buffer.from(JSON.stringify(weak)).toString('base64url'),
+    `AQ${'A'.repeat(84)}`
+  ].join('.')
   await assert.rejects(nodes[0]!.get('k', { proof }), { code: 'PROOF_INVALID' })
 })

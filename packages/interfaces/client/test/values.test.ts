@@ -33,7 +33,10 @@ test('what cannot be stored is named', () => {
   const cyclic = new Map<number, unknown>()
   cyclic.set(1, cyclic)
   for (const [value, message] of [
-    [{ a: [1, { due: new Date(Number.NaN) }] }, /^the value\.a\[1\]\.due is an invalid Date; allowed are/],
+    [
+      { a: [1, { due: new Date(Number.NaN) }] },
+      /^the value\.a\[1\]\.due is an invalid Date; allowed are/
+    ],
     [new Map([[1, /a/]]), /^the value\.values\(\)\[0\] is an instance of RegExp/],
     [
       { a: [1], b: new Map([[new Set([1, () => 1]), 1]]) },

@@ -47,7 +47,10 @@ test('the user of a watch', { concurrency: true }, async (t) => {
 
   await Promise.all([
     t.test('changes without any call, and while the object stays the same', async (t) => {
-      await Promise.all([node.deploy('idle', { code: WHO }), node.ordered.deploy('idle', { code: WHO })])
+      await Promise.all([
+        node.deploy('idle', { code: WHO }),
+        node.ordered.deploy('idle', { code: WHO })
+      ])
       let jwt: string | undefined
       const client = connect(t, () => jwt)
       const method = client.object<{ who(): unknown }>('who', 'idle').who.watch()
@@ -78,7 +81,10 @@ test('the user of a watch', { concurrency: true }, async (t) => {
 
     t.test('is unknown while the function fails', async (t) => {
       let jwt: string | undefined = await idp.sign('ann')
-      const { seen, reaches } = await watched(t, () => jwt ?? Promise.reject(new Error('login required')))
+      const { seen, reaches } = await watched(
+        t,
+        () => jwt ?? Promise.reject(new Error('login required'))
+      )
       jwt = undefined
       await reaches('JWT_UNAVAILABLE')
       await node.put(t.name, { value: 0, update: true })
@@ -94,7 +100,11 @@ test('the user of a watch', { concurrency: true }, async (t) => {
       const ann = await idp.sign('ann')
       await node.deploy(t.name, { code: WHO })
       let current = (): Promise<string> | string | undefined => ann
-      const client = createClient({ nodes: gateway.url, jwt: () => current(), timeoutMs: 100 * LIMIT_MS })
+      const client = createClient({
+        nodes: gateway.url,
+        jwt: () => current(),
+        timeoutMs: 100 * LIMIT_MS
+      })
       t.after(() => client.close())
       const { reaches } = collect(client.watch(t.name))
       await reaches([ANN, null, 0])

@@ -28,7 +28,10 @@ function connected(t: TestContext, options: ClientOptions = {}) {
 }
 
 /** Waits for a state with this value. */
-async function until<T>(states: AsyncIterator<Change<T>, void>, value: T | undefined): Promise<Change<T>> {
+async function until<T>(
+  states: AsyncIterator<Change<T>, void>,
+  value: T | undefined
+): Promise<Change<T>> {
   for (;;) {
     const next = await states.next()
     assert.ok(!next.done, 'the watch has ended')
@@ -104,7 +107,10 @@ test('a watch reports an interruption, and its end', async (t) => {
   await first.stop()
   const { value, error } = (await states.next()).value ?? {}
   assert.deepEqual([value, error?.code], [1, 'NODE_UNREACHABLE'])
-  const again = await startGateway(node, { host: '127.0.0.1', port: Number(new URL(first.url).port) })
+  const again = await startGateway(node, {
+    host: '127.0.0.1',
+    port: Number(new URL(first.url).port)
+  })
   t.after(() => again.stop())
   await until(states, 1)
 })
@@ -170,7 +176,8 @@ test('a watcher is sent only the differences, and the whole value again if it ha
     const before = proxy.answered
     await node.ordered.set('page', page)
     let shown: typeof page | undefined
-    while (JSON.stringify(shown) !== JSON.stringify(page)) shown = (await states.next()).value?.value
+    while (JSON.stringify(shown) !== JSON.stringify(page))
+      shown = (await states.next()).value?.value
     // What the loop does with a state does not affect the next one.
     shown?.reverse()
     return proxy.answered - before

@@ -9,7 +9,9 @@ export function allowancesOf(options: NodeOptions): Allowances {
   const { limits, deployedLimits = limits } = options
   // One integer that grows with each of the limits: the sum of their logarithms. A lower bound is passed as a divisor, since less of it allows more.
   const rank = (...values: number[]): number =>
-    Math.round(1_000 * values.reduce((sum, value) => sum + Math.log2(1 + Math.min(value, 2 ** 53)), 0))
+    Math.round(
+      1_000 * values.reduce((sum, value) => sum + Math.log2(1 + Math.min(value, 2 ** 53)), 0)
+    )
   const ofHandlers = (...names: (keyof ObjectLimits)[]): number =>
     rank(...names.flatMap((name) => [limits[name], deployedLimits[name]]))
   return Object.entries({
@@ -20,7 +22,12 @@ export function allowancesOf(options: NodeOptions): Allowances {
     MEMORY_EXCEEDED: ofHandlers('memoryBytes'),
     STEPS_EXCEEDED: ofHandlers('instructions', 'memoryBytes'),
     STORAGE_EXCEEDED: rank(options.storageBytes, options.ownerStorageBytes),
-    BUDGET_EXCEEDED: rank(options.objectCpuMs, options.objectBytes, options.ownerCpuMs, options.ownerBytes),
+    BUDGET_EXCEEDED: rank(
+      options.objectCpuMs,
+      options.objectBytes,
+      options.ownerCpuMs,
+      options.ownerBytes
+    ),
     BUSY: rank(options.handlerPercent, options.mailboxEvents, options.turns),
     DESTINATION_UNKNOWN: rank(
       ...Object.values(options.destinations ?? {}).map((users) =>

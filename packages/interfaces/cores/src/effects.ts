@@ -23,11 +23,19 @@ export type Effect =
   /** The disk of ordered objects, and what the log should say about them (packages/ordered/order/src/order.ts). */
   | OrderEffect
   /** Answers `order.survey` and `order.recover`. */
-  | { readonly type: 'operator.surveyed'; readonly id: number; readonly groups: readonly GroupView[] }
+  | {
+      readonly type: 'operator.surveyed'
+      readonly id: number
+      readonly groups: readonly GroupView[]
+    }
   /** Answers `order.stop`: the node may stop. `left` groups still needed it when the time ran out. */
   | { readonly type: 'operator.excused'; readonly id: number; readonly left: number }
   /** Answers `order.ask`. */
-  | { readonly type: 'operator.answered'; readonly id: number; readonly answer: AnswerTo<Question> | Failure }
+  | {
+      readonly type: 'operator.answered'
+      readonly id: number
+      readonly answer: AnswerTo<Question> | Failure
+    }
   /** Answers `client.request`, once. */
   | { readonly type: 'client.respond'; readonly id: number; readonly response: ClientResponse }
   /** The object has taken a `client.request`, whose client now waits for a later reply. */

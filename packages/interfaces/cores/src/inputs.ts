@@ -96,7 +96,11 @@ export type Input =
       readonly damage?: Damage
     }
   /** The next timers on the disk. Comes once after the start, and then answers `storage.timers`. `last`: there are no more. */
-  | { readonly type: 'storage.upcoming'; readonly timers: readonly TimerEntry[]; readonly last: boolean }
+  | {
+      readonly type: 'storage.upcoming'
+      readonly timers: readonly TimerEntry[]
+      readonly last: boolean
+    }
   /** Answers `storage.store`: the write is durable. */
   | { readonly type: 'storage.written'; readonly id: number }
   /** Answers `storage.store`: nothing of the write is on the disk. */

@@ -6,7 +6,11 @@ import { type Message, type NodeId, OLDEST_PEER, type Reply } from '@halley/mode
 /** The level from which a peer reads `Reply.yields` and `Reply.isPartial`. */
 const CONFLICTS_LEVEL = 42
 
-export function inFormsOf(versions: Pick<PeerVersions, 'of'>, peer: NodeId, message: Message): Message {
+export function inFormsOf(
+  versions: Pick<PeerVersions, 'of'>,
+  peer: NodeId,
+  message: Message
+): Message {
   if (message.type !== 'response') return message
   const { response } = message
   if (!response.ok || response.op !== 'get' || !response.replies.some(isMarked)) return message

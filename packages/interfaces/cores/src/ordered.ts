@@ -43,7 +43,15 @@ import type { NodeOptions } from './options.ts'
 export interface OrderedInit
   extends Pick<
     Parts,
-    'isDown' | 'self' | 'objects' | 'proofs' | 'now' | 'broken' | 'nextTurn' | 'standings' | 'stalls'
+    | 'isDown'
+    | 'self'
+    | 'objects'
+    | 'proofs'
+    | 'now'
+    | 'broken'
+    | 'nextTurn'
+    | 'standings'
+    | 'stalls'
   > {
   readonly boot: number
   readonly secret: string
@@ -73,7 +81,10 @@ export const NO_DISK: OrderDisk = { read: () => undefined, scan: () => [] }
 
 const ABANDONED: ClientResponse = {
   ok: false,
-  failure: { code: 'TIMEOUT', message: 'the client waits no longer; a write may or may not have been made' }
+  failure: {
+    code: 'TIMEOUT',
+    message: 'the client waits no longer; a write may or may not have been made'
+  }
 }
 
 const { ticksBegun, ticksPutOff } = REPLICATION_COUNTS
@@ -98,7 +109,8 @@ export class Ordered {
 
   /** The core, for the inputs that the driver holds back until the node has it. */
   get needed(): Order {
-    if (this.order === undefined) throw new Error('this node was not given the core of ordered objects')
+    if (this.order === undefined)
+      throw new Error('this node was not given the core of ordered objects')
     return this.order
   }
 
@@ -113,7 +125,8 @@ export class Ordered {
       ...init,
       placement: {
         list: (group, found) => replication.nodesOf(groupName(group), now(), found),
-        sites: () => new Map(membership()?.members.map(({ id, weight, zone }) => [id, { weight, zone }])),
+        sites: () =>
+          new Map(membership()?.members.map(({ id, weight, zone }) => [id, { weight, zone }])),
         isMisfit: init.isMisfit,
         hasLeft,
         isDown: init.isDown,
@@ -125,7 +138,9 @@ export class Ordered {
         const electorate = init.electorate()
         if (membership() === undefined) return electorate
         // A node that has lost its database has also lost the ring's member list, so the nodes that it has met count too.
-        const met = electorate.mayHaveForgotten ? electorate.nodes.filter((node) => !hasLeft(node)) : []
+        const met = electorate.mayHaveForgotten
+          ? electorate.nodes.filter((node) => !hasLeft(node))
+          : []
         return { ...electorate, nodes: [...new Set([...this.#ringMembers, ...met])] }
       },
       allowances: allowancesOf(init.options),
@@ -159,9 +174,11 @@ export class Ordered {
   /** Why a member that is up must not leave the ring: the groups could not replace it, and would survive fewer failures without it. */
   refusalToLeave(member: NodeId): Failure | undefined {
     const members = this.#ringMembers
-    const survived = (nodes: number): number => failuresSurvived(Math.min(nodes, this.#init.options.quorum.n))
+    const survived = (nodes: number): number =>
+      failuresSurvived(Math.min(nodes, this.#init.options.quorum.n))
     const isHarmless = survived(members.length - 1) === survived(members.length)
-    if (this.order?.groups === undefined || !members.includes(member) || isHarmless) return undefined
+    if (this.order?.groups === undefined || !members.includes(member) || isHarmless)
+      return undefined
     return {
       code: 'LAST_MEMBER',
       message: `no node could replace ${member} in the groups of ordered objects, which would have only ${members.length - 1} members and survive fewer failures. Let another node join first. To shrink the ring anyway, stop this member and remove it at another with "halley leave ${member}"`
@@ -208,7 +225,9 @@ export class Ordered {
         if (this.order !== undefined) this.order.creationFacts = input
         return
       case 'order.survey':
-        return this.needed.statusPoll((groups) => emit({ type: 'operator.surveyed', id: input.id, groups }))
+        return this.needed.statusPoll((groups) =>
+          emit({ type: 'operator.surveyed', id: input.id, groups })
+        )
       case 'order.recover':
         return this.needed.recover(
           (groups) => emit({ type: 'operator.surveyed', id: input.id, groups }),
@@ -274,7 +293,8 @@ export class Ordered {
       case 'respond':
       case 'ended':
         this.#events.delete(turn)
-        if (event.request.op === 'tick' && this.#uncommittedTicks.delete(turn)) this.counts.add('ticksPutOff')
+        if (event.request.op === 'tick' && this.#uncommittedTicks.delete(turn))
+          this.counts.add('ticksPutOff')
         event.end(effect.response)
         return true
       default:
@@ -285,7 +305,8 @@ export class Ordered {
   /** Asks the leader of the other instance, as a client of this node would. */
   #readInstance({ turn, key, read }: ObjectsEffect & { type: 'readInstance' }): void {
     const { self, objects, now } = this.#init
-    const done = (response: ClientResponse): void => objects.instanceRead(turn, read.id, response, now())
+    const done = (response: ClientResponse): void =>
+      objects.instanceRead(turn, read.id, response, now())
     const ask = (target: ReadTarget): void =>
       void this.needed.request(
         requestOfRead(read, target),

@@ -19,13 +19,23 @@ test('a node with a wrong clock answers CLOCK_OFF', () => {
   // Its peers' clocks are an hour ahead, and it is a home of every key.
   const feed = (input: Input): void => {
     for (const effect of node.step(input, now)) {
-      if (effect.type === 'placement.find') feed({ type: 'placement.found', key: effect.key, list: ['A'] })
+      if (effect.type === 'placement.find')
+        feed({ type: 'placement.found', key: effect.key, list: ['A'] })
       if (effect.type === 'storage.load')
-        feed({ type: 'storage.loaded', key: effect.key, copy: { record: EMPTY_RECORD, local: null } })
+        feed({
+          type: 'storage.loaded',
+          key: effect.key,
+          copy: { record: EMPTY_RECORD, local: null }
+        })
       if (effect.type !== 'message.send') continue
       const { to, message } = effect
       if (message.type === 'ping') {
-        const pong = { type: 'pong', id: message.id, coordinates: PLACE, wall: now + 3_600_000 } as const
+        const pong = {
+          type: 'pong',
+          id: message.id,
+          coordinates: PLACE,
+          wall: now + 3_600_000
+        } as const
         feed({ type: 'message.received', from: to, message: pong })
       }
       if (message.type === 'response' && !message.response.ok) code = message.response.failure.code
@@ -56,9 +66,14 @@ test('a put is answered with the versions that are there', () => {
   let response: ClientResponse | undefined
   const feed = (input: Input): void => {
     for (const effect of node.step(input, 1_000)) {
-      if (effect.type === 'placement.find') feed({ type: 'placement.found', key: effect.key, list: ['A'] })
+      if (effect.type === 'placement.find')
+        feed({ type: 'placement.found', key: effect.key, list: ['A'] })
       if (effect.type === 'storage.load')
-        feed({ type: 'storage.loaded', key: effect.key, copy: { record: record('{b1} b1=x'), local: null } })
+        feed({
+          type: 'storage.loaded',
+          key: effect.key,
+          copy: { record: record('{b1} b1=x'), local: null }
+        })
       if (effect.type === 'storage.store') feed({ type: 'storage.written', id: effect.id })
       if (effect.type === 'message.send' && effect.message.type === 'response')
         response = effect.message.response

@@ -21,7 +21,13 @@ const GET: ClientRequest = { op: 'get', key: 'k', source: true }
 
 /** Node A has forwarded a request. `step` returns what it then sends to peers and answers to its client. */
 function forwarded(request: ClientRequest, list: readonly string[], down?: string) {
-  const node = new Node({ self: 'A', actor: actor('a'), boot: 0, secret: 'A', options: NODE_DEFAULTS })
+  const node = new Node({
+    self: 'A',
+    actor: actor('a'),
+    boot: 0,
+    secret: 'A',
+    options: NODE_DEFAULTS
+  })
   const asked = new Map<string, number>()
   let now = 0
   const step = (input: Input): string[] =>
@@ -36,7 +42,12 @@ function forwarded(request: ClientRequest, list: readonly string[], down?: strin
   return {
     node,
     again: (list: readonly string[]) => {
-      step({ type: 'client.request', id: 2, request: { ...request, key: 'l' }, caller: { id: 'A' } })
+      step({
+        type: 'client.request',
+        id: 2,
+        request: { ...request, key: 'l' },
+        caller: { id: 'A' }
+      })
       return step({ type: 'placement.found', key: 'l', list })
     },
     at: (ms: number) => {
@@ -102,7 +113,10 @@ describe('a coordinator that is late', () => {
 
   it('gets no ping once it has permission to write, which is given once', () => {
     const { at, confirm } = forwarded(GET, ['B', 'C'])
-    assert.deepEqual([confirm('B'), confirm('B'), at(250)], [['confirmed to B'], ['failed to B'], []])
+    assert.deepEqual(
+      [confirm('B'), confirm('B'), at(250)],
+      [['confirmed to B'], ['failed to B'], []]
+    )
   })
 })
 

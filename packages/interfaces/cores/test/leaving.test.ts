@@ -2,7 +2,14 @@
 // says so.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { encodeValue, type Key, type Member, type Millis, type NodeId, OLDEST_PEER } from '@halley/model'
+import {
+  encodeValue,
+  type Key,
+  type Member,
+  type Millis,
+  type NodeId,
+  OLDEST_PEER
+} from '@halley/model'
 import { actor, record } from '../../../dht/model/test/words.ts'
 import type { Effect } from '../src/effects.ts'
 import type { Input } from '../src/inputs.ts'
@@ -22,7 +29,10 @@ class Leaver {
     const profile = { weight: 1, addresses: [] }
     const member = (id: NodeId): Member => ({ id, status: 'joined', stamp: 1, ...profile })
     const membership = { partitions: NODE_DEFAULTS.partitions, members: [member('A'), member('B')] }
-    this.feed({ type: 'membership.started', start: { profile, seeds: [], rejoin: false, membership } })
+    this.feed({
+      type: 'membership.started',
+      start: { profile, seeds: [], rejoin: false, membership }
+    })
     this.feed({ type: 'storage.indexed', entries: [], last: true })
     this.feed({ type: 'peer.connected', peer: 'B', version: OLDEST_PEER })
   }

@@ -31,19 +31,30 @@ function positionOf(id: NodeId): Uint8Array {
 }
 
 /** Asks for `count` keys, which fills the caches, and then for as many again. */
-function assertBounded(t: TestContext, count: number, ask: (key: string, at: number) => void): void {
+function assertBounded(
+  t: TestContext,
+  count: number,
+  ask: (key: string, at: number) => void
+): void {
   const [empty, full, later] = [0, 1, 2].map((round) => {
     for (let at = Math.max(0, round - 1) * count; at < round * count; at++) ask(`key ${at}`, at)
     collect()
     return process.memoryUsage().heapUsed
   }) as [number, number, number]
-  t.diagnostic(`${full - empty} bytes after ${count} keys, and ${later - full} more after as many again`)
+  t.diagnostic(
+    `${full - empty} bytes after ${count} keys, and ${later - full} more after as many again`
+  )
   // An entry for each key or peer would take more.
   assert.ok(later - full < 600_000)
 }
 
 test('the cores forget keys, and peers that have parted or gone', (t) => {
-  const options = { ...NODE_DEFAULTS, placement: 'xor', isOpenNetwork: true, preferenceLists: 1_000 } as const
+  const options = {
+    ...NODE_DEFAULTS,
+    placement: 'xor',
+    isOpenNetwork: true,
+    preferenceLists: 1_000
+  } as const
   const node = new Node({ self: 'A', actor: actor('a'), boot: 4_096, secret: 'A', options })
   const version = ownPeerVersion('0.0.0')
   const peers: NodeId[] = []
@@ -62,13 +73,19 @@ test('the cores forget keys, and peers that have parted or gone', (t) => {
     if (effect.type !== 'message.send' || effect.message.type !== 'request') return
     const { to: from, message } = effect
     const response = { ...NOT_FOUND, coordinator: from }
-    feed({ type: 'message.received', from, message: { type: 'response', id: message.id, response } })
+    feed({
+      type: 'message.received',
+      from,
+      message: { type: 'response', id: message.id, response }
+    })
   }
   assertBounded(t, KEYS.cores, (key, id) => {
     feed({ type: 'client.request', id, request: { op: 'get', key }, caller: { id: 'A' } })
     assert.equal(answers, id + 1)
     for (const [at, peer] of peers.splice(0).entries())
-      feed(at > 0 ? { type: 'peer.parted', peer } : { type: 'peer.lost', peer, isDisconnected: true })
+      feed(
+        at > 0 ? { type: 'peer.parted', peer } : { type: 'peer.lost', peer, isDisconnected: true }
+      )
     now += 100
     feed({ type: 'time.reached' })
   })
@@ -76,7 +93,13 @@ test('the cores forget keys, and peers that have parted or gone', (t) => {
 
 test('the overlay forgets nodes and regions', (t) => {
   const onEvicted = ({ id }: { id: NodeId }): void => overlay.onEvicted(id)
-  const roster = new Roster({ self: '0', forgetAfterMs: 60_000, positionOf, capacity: 100, onEvicted })
+  const roster = new Roster({
+    self: '0',
+    forgetAfterMs: 60_000,
+    positionOf,
+    capacity: 100,
+    onEvicted
+  })
   roster.hasSelf = false
   const answers: (() => void)[] = []
   let now = 0

@@ -23,7 +23,8 @@ it('a node that does not fit refuses its clients and its peers, until it fits ag
     ...feed({ type: 'placement.found', key: 'k', list: ['A'] })
   ]
   const codeOf = ([effect]: readonly Effect[]): string | undefined => {
-    if (effect?.type === 'client.respond') return effect.response.ok ? 'ok' : effect.response.failure.code
+    if (effect?.type === 'client.respond')
+      return effect.response.ok ? 'ok' : effect.response.failure.code
     if (effect?.type !== 'message.send' || effect.message.type !== 'response') return effect?.type
     return effect.message.response.ok ? 'ok' : effect.message.response.failure.code
   }

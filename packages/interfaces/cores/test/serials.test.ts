@@ -21,7 +21,11 @@ function origin(boot: number) {
   const node = new Node({ self: 'A', actor: actor('a'), boot, secret: 'A', options: NODE_DEFAULTS })
   let requests = 0
   return (request: ClientRequest, caller: Caller = { id: 'A' }) => {
-    const [key, first, second] = ['k', 'B', 'C'].map((name) => name + ++requests) as [string, string, string]
+    const [key, first, second] = ['k', 'B', 'C'].map((name) => name + ++requests) as [
+      string,
+      string,
+      string
+    ]
     const inputs: Input[] = [
       { type: 'client.request', id: requests, request: { ...request, key }, caller },
       { type: 'placement.found', key, list: [first, second] },
@@ -50,5 +54,8 @@ test('no two puts have the same serial, even after a restart', () => {
 test('a put without a context, or with an attempt, has none', () => {
   const serialsOf = origin(0)
   assert.deepEqual(serialsOf(BLIND), [undefined, undefined])
-  assert.deepEqual(serialsOf(PUT, { id: 'A', attempt: { id: 'mine', scope: '' } }), [undefined, undefined])
+  assert.deepEqual(serialsOf(PUT, { id: 'A', attempt: { id: 'mine', scope: '' } }), [
+    undefined,
+    undefined
+  ])
 })

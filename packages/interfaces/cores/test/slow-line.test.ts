@@ -28,7 +28,10 @@ function withPutInFlight(): (input: Input, now: number) => string[] {
     leading: { isServing: true, isFresh: true, states: ['current' as const] }
   }
   const groupSet = { id: actor('c'), groups: 1 }
-  const [body] = encodePackets({ groupSet, messages: [{ type: 'found', group: 0, epoch: 0, status }] })
+  const [body] = encodePackets({
+    groupSet,
+    messages: [{ type: 'found', group: 0, epoch: 0, status }]
+  })
   const request = { op: 'put', key: orderedKey('seat'), value: encodeValue(1) } as const
   step({ type: 'order.creationFacts', creator: 'B', isAlone: false }, 0)
   step({ type: 'client.request', id: 1, request, caller: { id: 'A' } }, 0)

@@ -38,7 +38,11 @@ export interface Call {
   /** Undefined if the body is empty. */
   readonly body: Body | undefined
   /** For a class that answers HTTP: the whole URL, the instance's part of its path, and the headers as they came. */
-  readonly original?: { readonly url: string; readonly path: string; readonly headers: [string, string][] }
+  readonly original?: {
+    readonly url: string
+    readonly path: string
+    readonly headers: [string, string][]
+  }
   /** The client's IP address, if it is known. */
   readonly address: string | undefined
   /** Identifies the connection: the same object for all its requests. */
@@ -104,7 +108,8 @@ export interface Answer {
 
 /** One event of a watch. A client that reconnects sends the `tag` of the last state that it has. */
 export type State =
-  { readonly tag: string; readonly body: object; readonly error?: undefined } | { readonly error: Error }
+  | { readonly tag: string; readonly body: object; readonly error?: undefined }
+  | { readonly error: Error }
 
 /** Splits a URL at its `?`. */
 export function splitUrl(url: string): { readonly path: string; readonly query: string } {

@@ -47,7 +47,9 @@ export function stringify(body: unknown): string {
   try {
     const outline = JSON.stringify(body)
     if (found.length === 0) return outline
-    return outline.split(`"${PLACEHOLDER}"`).reduce((whole, rest, at) => whole + found[at - 1] + rest)
+    return outline
+      .split(`"${PLACEHOLDER}"`)
+      .reduce((whole, rest, at) => whole + found[at - 1] + rest)
   } finally {
     texts = undefined
   }

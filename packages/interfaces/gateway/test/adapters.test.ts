@@ -46,7 +46,8 @@ const SIBLINGS = ['one', 'two'].map((value) => ({ value, version: `${value}:1` }
 function getting(result: GetResult | Error): Pick<Case, 'before'> {
   return {
     before: ({ node }) => {
-      node.getting = () => (result instanceof Error ? Promise.reject(result) : Promise.resolve(result))
+      node.getting = () =>
+        result instanceof Error ? Promise.reject(result) : Promise.resolve(result)
     }
   }
 }
@@ -106,7 +107,12 @@ const CASES: Record<string, Case> = {
     code: 'READ_QUORUM_UNMET',
     httpHeaders: { 'retry-after': '1' }
   },
-  'a bug in the node': { ...FAST_GET, ...getting(new TypeError('a bug')), status: 500, code: 'INTERNAL' },
+  'a bug in the node': {
+    ...FAST_GET,
+    ...getting(new TypeError('a bug')),
+    status: 500,
+    code: 'INTERNAL'
+  },
   'a pinned get': {
     isFast: true,
     headers: { 'Halley-Pin': 'ff' },
@@ -146,7 +152,12 @@ const CASES: Record<string, Case> = {
     code: 'TOKEN_INVALID'
   },
   'an unknown token': { token: 'unknown', status: 401, code: 'TOKEN_INVALID' },
-  'a write with the right to read': { token: 'reader', method: 'DELETE', status: 403, code: 'RIGHT_MISSING' },
+  'a write with the right to read': {
+    token: 'reader',
+    method: 'DELETE',
+    status: 403,
+    code: 'RIGHT_MISSING'
+  },
   'a deploy at the public address': {
     token: 'operator',
     method: 'POST',
@@ -223,7 +234,12 @@ const CASES: Record<string, Case> = {
     answerHeaders: { etag: '"ctx.0-0"', 'halley-context': 'ctx.0' },
     asked: { op: 'put', key: 'k', options: { address, value: 1, w: 3, ifNoneMatch: '*' } }
   },
-  'a misspelt property': { method: 'PUT', body: { vlaue: 1 }, status: 400, code: 'REQUEST_INVALID' },
+  'a misspelt property': {
+    method: 'PUT',
+    body: { vlaue: 1 },
+    status: 400,
+    code: 'REQUEST_INVALID'
+  },
   'a put without a body': { method: 'PUT', status: 400, code: 'REQUEST_INVALID' },
   'a delete': {
     method: 'DELETE',
@@ -261,7 +277,11 @@ const CASES: Record<string, Case> = {
 }
 
 /** Connects, and returns a function that sends the request. */
-type Adapter = (t: TestContext, url: string, request: Case) => Promise<() => Promise<Omit<Got, 'text'>>>
+type Adapter = (
+  t: TestContext,
+  url: string,
+  request: Case
+) => Promise<() => Promise<Omit<Got, 'text'>>>
 
 function overHttp(url: string, request: Request, agent?: Agent): Promise<Got> {
   const { method = 'GET', path = PATH, headers, body, token = 'writer', origin } = request
@@ -281,7 +301,11 @@ const ADAPTERS: Record<string, Adapter> = {
     await overHttp(url, request.first ?? { headers: request.headers ?? {} }, agent)
     return () => overHttp(url, request, agent)
   },
-  'a WebSocket': async (_, url, { method, path = PATH, headers, body, token = 'writer', origin }) => {
+  'a WebSocket': async (
+    _,
+    url,
+    { method, path = PATH, headers, body, token = 'writer', origin }
+  ) => {
     const client = await opened(url, origin === undefined ? {} : { origin })
     return async () => {
       const answer = await client.ask({ token, id: 1, method, path, headers, body })
@@ -292,10 +316,16 @@ const ADAPTERS: Record<string, Adapter> = {
 
 /** Starts a gateway with tokens, and counts the requests that reach fastify. */
 async function start(t: TestContext) {
-  const tokens = await fileOf(t, 'read reader\nwrite writer\noperate operator\ncall:seats visitor\n')
+  const tokens = await fileOf(
+    t,
+    'read reader\nwrite writer\noperate operator\ncall:seats visitor\n'
+  )
   const seen = { requests: 0 }
   const count = (created: unknown) =>
-    (created as { fastify: FastifyInstance }).fastify.addHook('onRequest', async () => void seen.requests++)
+    (created as { fastify: FastifyInstance }).fastify.addHook(
+      'onRequest',
+      async () => void seen.requests++
+    )
   subscribe('fastify.initialization', count)
   const gateway = await served(t, {}, { tokens, admin: { host: address, port: 0 } }).finally(() =>
     unsubscribe('fastify.initialization', count)
@@ -307,7 +337,10 @@ async function start(t: TestContext) {
   return { ...gateway, seen, setTokens }
 }
 
-function assertIncludes(actual: Record<string, unknown>, expected: Record<string, unknown> = {}): void {
+function assertIncludes(
+  actual: Record<string, unknown>,
+  expected: Record<string, unknown> = {}
+): void {
   for (const [name, value] of Object.entries(expected)) assert.deepEqual(actual[name], value, name)
 }
 
@@ -344,7 +377,11 @@ for (const [name, expected] of Object.entries(CASES))
 test('a call with a condition is refused, since it would run regardless', async (t) => {
   const { gateway } = await start(t)
   for (const connect of Object.values(ADAPTERS)) {
-    const send = await connect(t, gateway.url, { ...CALL, headers: { 'If-Match': '*' }, status: 400 })
+    const send = await connect(t, gateway.url, {
+      ...CALL,
+      headers: { 'If-Match': '*' },
+      status: 400
+    })
     assert.match((await send()).json.error.message, /If-Match/)
   }
 })

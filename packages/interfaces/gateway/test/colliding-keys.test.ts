@@ -51,13 +51,20 @@ test('numeric keys enter no hash table on the main thread', { timeout: 120_000 }
     assert.equal(answer.json.error, undefined)
     return answer.json.value
   }
-  const call = (path: string, ...args: unknown[]) => http('POST', `/v1/classes/keeper/${path}`, args)
+  const call = (path: string, ...args: unknown[]) =>
+    http('POST', `/v1/classes/keeper/${path}`, args)
 
   const ways: Record<string, () => Promise<void>> = {
     'arguments and replies': async () => {
       assert.deepEqual(await call('one/echo', json), json)
       assert.deepEqual(await http('POST', '/v1/queries/keeper/query', [json]), json)
-      const request = { id: 1, method: 'POST', path: '/v1/classes/keeper/one/echo', headers, body: [json] }
+      const request = {
+        id: 1,
+        method: 'POST',
+        path: '/v1/classes/keeper/one/echo',
+        headers,
+        body: [json]
+      }
       assert.deepEqual((await socket.ask(request)).body.value, json)
     },
     'a watch': async () => {
@@ -66,7 +73,10 @@ test('numeric keys enter no hash table on the main thread', { timeout: 120_000 }
     },
     'a plain value': async () => {
       await http('PUT', '/v1/objects/plain', { value: json })
-      assert.deepEqual((await ask(gateway.url, 'GET', '/v1/objects/plain', { headers })).json.value, json)
+      assert.deepEqual(
+        (await ask(gateway.url, 'GET', '/v1/objects/plain', { headers })).json.value,
+        json
+      )
     },
     rows: async () => {
       await call('one/store', json)
@@ -82,7 +92,9 @@ test('numeric keys enter no hash table on the main thread', { timeout: 120_000 }
       socket.send({ to: 3, body: { emit: { method: 'show', args: [json] } } })
       let event: unknown
       while (event === undefined)
-        event = (await socket.next()).body.updates.find(({ type }: { type: string }) => type === 'event')
+        event = (await socket.next()).body.updates.find(
+          ({ type }: { type: string }) => type === 'event'
+        )
       assert.deepEqual(event, { type: 'event', name: 'shown', value: toPlainJson(VALUE) })
     }
   }

@@ -14,12 +14,16 @@ const OLDER = encodeContext('k', { aaaaaaaaaaaaaaaa: 2 })
 const OF_ANOTHER = encodeContext('l', { aaaaaaaaaaaaaaaa: 3 })
 
 test('a list of tags is read in any form that RFC 9110 allows', async () => {
-  const text = fc.string({ unit: fc.constantFrom(..."aZ09,;*/W\\'.-_=é!") }).filter((text) => text !== '*')
+  const text = fc
+    .string({ unit: fc.constantFrom(..."aZ09,;*/W\\'.-_=é!") })
+    .filter((text) => text !== '*')
   const tag = fc.record({ text, weak: fc.boolean() }, { noNullPrototype: true })
   const gap = fc.constantFrom(',', ', ', ' ,\t', ',,', ' , , ')
   await fc.assert(
     fc.property(fc.array(fc.tuple(tag, gap), { minLength: 1, maxLength: 6 }), (list) => {
-      const header = list.map(([{ text, weak }, gap]) => `${weak ? 'W/' : ''}"${text}"${gap}`).join('')
+      const header = list
+        .map(([{ text, weak }, gap]) => `${weak ? 'W/' : ''}"${text}"${gap}`)
+        .join('')
       assert.deepEqual(
         parseTags(header),
         list.map(([tag]) => tag)
@@ -30,15 +34,26 @@ test('a list of tags is read in any form that RFC 9110 allows', async () => {
 })
 
 test('a tag is recognized with any quotes or none', async () => {
-  const counters = fc.dictionary(fc.stringMatching(/^[0-9a-f]{16}$/), fc.integer({ min: 1, max: 2 ** 40 }))
+  const counters = fc.dictionary(
+    fc.stringMatching(/^[0-9a-f]{16}$/),
+    fc.integer({ min: 1, max: 2 ** 40 })
+  )
   const quotes = fc.constantFrom('""', "''", '“”', '„“', '«»', '``', '').map((pair) => [...pair])
   const spaces = fc.constantFrom('', ' ', '\t ')
   await fc.assert(
-    fc.property(counters, fc.nat(16), quotes, spaces, (vector, versions, [open = '', close = ''], space) => {
-      const context = encodeContext('k', vector)
-      const [tag, ...more] = parseTags(`${space}${open}${tagOf(context, versions)}${close}${space}`) as Tag[]
-      assert.deepEqual([contextOf(tag as Tag), more.length], [context, 0])
-    }),
+    fc.property(
+      counters,
+      fc.nat(16),
+      quotes,
+      spaces,
+      (vector, versions, [open = '', close = ''], space) => {
+        const context = encodeContext('k', vector)
+        const [tag, ...more] = parseTags(
+          `${space}${open}${tagOf(context, versions)}${close}${space}`
+        ) as Tag[]
+        assert.deepEqual([contextOf(tag as Tag), more.length], [context, 0])
+      }
+    ),
     { seed: 72, numRuns: 500 }
   )
 })
@@ -49,7 +64,8 @@ test('reading tags takes linear time for any text', async () => {
     { seed: 73, numRuns: 500 }
   )
   const began = process.cpuUsage().user
-  for (const piece of ['"', ' ', ',', '", ', "'x", 'W/', '"a" ', ', "']) parseTags(piece.repeat(100_000))
+  for (const piece of ['"', ' ', ',', '", ', "'x", 'W/', '"a" ', ', "'])
+    parseTags(piece.repeat(100_000))
   assert((process.cpuUsage().user - began) / 1_000 < 2_000)
 })
 
@@ -89,7 +105,11 @@ test('puts and deletes pass their conditions, without tags of other objects', as
   ]
   for (const [headers, conditions] of table) {
     await ask('DELETE', '/v1/objects/k', { headers })
-    assert.deepEqual(node.last, { op: 'delete', key: 'k', options: { address: '127.0.0.1', ...conditions } })
+    assert.deepEqual(node.last, {
+      op: 'delete',
+      key: 'k',
+      options: { address: '127.0.0.1', ...conditions }
+    })
     // Node would write the headers in the encoding of a text.
     const body = Buffer.from('{"value":1}')
     await ask('PUT', '/v1/objects/k', { headers: { ...headers, ...JSON_BODY }, body })
@@ -120,15 +140,23 @@ test('a condition that does not hold is answered with 412 and the versions found
   node.deleting = async () => {
     throw new HalleyError('PRECONDITION_FAILED', 'there is another', { found: 'a:1' })
   }
-  const { status, json } = await ask('DELETE', '/v1/objects/k', { headers: { 'If-Match': `"${SEEN}"` } })
+  const { status, json } = await ask('DELETE', '/v1/objects/k', {
+    headers: { 'If-Match': `"${SEEN}"` }
+  })
   assert.equal(status, 412)
-  assert.deepEqual(json.error, { code: 'PRECONDITION_FAILED', message: 'there is another', found: 'a:1' })
+  assert.deepEqual(json.error, {
+    code: 'PRECONDITION_FAILED',
+    message: 'there is another',
+    found: 'a:1'
+  })
 })
 
 test('a client that has the value gets 304, but answers of handlers are always sent', async (t) => {
   const { node, ask } = await served(t)
   const known = async (tag: string) => {
-    const { status, text, headers } = await ask('GET', '/v1/objects/k', { headers: { 'If-None-Match': tag } })
+    const { status, text, headers } = await ask('GET', '/v1/objects/k', {
+      headers: { 'If-None-Match': tag }
+    })
     assert.equal(headers['halley-context'], SEEN)
     return [status, text === '', headers.etag, headers['cache-control']]
   }
@@ -140,12 +168,20 @@ test('a client that has the value gets 304, but answers of handlers are always s
     assert.deepEqual(await known(other), [200, false, tag, 'no-store'])
 
   const lengthOf = async (method: string, tag: string) =>
-    (await ask(method, '/v1/objects/k', { headers: { 'If-None-Match': tag } })).headers['content-length']
+    (await ask(method, '/v1/objects/k', { headers: { 'If-None-Match': tag } })).headers[
+      'content-length'
+    ]
   assert.equal(await lengthOf('GET', tag), undefined)
   assert.equal(await lengthOf('HEAD', tag), await lengthOf('GET', '"x"'))
 
   const siblings = [{ value: 1, version: 'a:1' }].concat({ value: 2, version: 'b:1' })
-  node.getting = async () => ({ ...GOT, context: SEEN, usage: NO_USAGE, siblings, isConflict: true })
+  node.getting = async () => ({
+    ...GOT,
+    context: SEEN,
+    usage: NO_USAGE,
+    siblings,
+    isConflict: true
+  })
   assert.deepEqual(await known(tag), [300, false, `"${SEEN}-2"`, 'no-store'])
 
   node.getting = async () => ({ ...GOT, context: SEEN })

@@ -12,8 +12,14 @@ test('everybody may link to the console, but no foreign page may use the node', 
   const followed = { ...foreign, 'sec-fetch-mode': 'navigate' }
   // The sources of a checkout have no built console.
   assert.match((await ask('GET', '/console', { headers: followed })).text, /not built/)
-  assert.equal((await ask('GET', '/console', { headers: foreign })).json.error.code, 'ORIGIN_FOREIGN')
-  assert.equal((await ask('GET', '/v1/keys', { headers: followed })).json.error.code, 'ORIGIN_FOREIGN')
+  assert.equal(
+    (await ask('GET', '/console', { headers: foreign })).json.error.code,
+    'ORIGIN_FOREIGN'
+  )
+  assert.equal(
+    (await ask('GET', '/v1/keys', { headers: followed })).json.error.code,
+    'ORIGIN_FOREIGN'
+  )
   assert.equal((await ask('GET', '/console/')).headers.location, '../console')
 })
 
@@ -28,7 +34,8 @@ test('an export is of all objects, or of one', async (t) => {
 test('the last hour is kept in steps of ten seconds', () => {
   const node = new FakeNode()
   const hour = new LastHour(node, 0)
-  for (let ms = 1; ms <= 100; ms++) hour.answered('/v1/objects/:key', ms > 98 ? 503 : 200, ms / 1_000)
+  for (let ms = 1; ms <= 100; ms++)
+    hour.answered('/v1/objects/:key', ms > 98 ? 503 : 200, ms / 1_000)
   hour.answered('/v1/status', 200, 60)
   hour.take(10_000, 1_000_000)
   hour.take(20_000, 1_010_000)

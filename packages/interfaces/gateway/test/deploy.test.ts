@@ -19,7 +19,14 @@ test('a deploy takes its code as JavaScript or in JSON', async (t) => {
   const headers = { ...JSON_BODY, 'Halley-Update': 'true', 'Halley-Pin': 'ab' }
   const body = JSON.stringify({ code, signature: 's' })
   await ask('POST', '/v1/objects/k/code?dryRun=true', { headers, body })
-  const options = { code, signature: 's', dryRun: true, address: '127.0.0.1', update: true, pin: 'ab' }
+  const options = {
+    code,
+    signature: 's',
+    dryRun: true,
+    address: '127.0.0.1',
+    update: true,
+    pin: 'ab'
+  }
   assert.deepEqual(node.last, { op: 'deploy', key: 'k', options })
 })
 
@@ -41,7 +48,10 @@ test('a deploy without code, or with a typing error, is refused', async (t) => {
 test('a PUT with "set" replaces all values, and has neither code nor a context', async (t) => {
   const { node, ask } = await served(t)
   const put = (path: string, body: object, headers = {}) =>
-    ask('PUT', `/v1/objects/k${path}`, { headers: { ...JSON_BODY, ...headers }, body: JSON.stringify(body) })
+    ask('PUT', `/v1/objects/k${path}`, {
+      headers: { ...JSON_BODY, ...headers },
+      body: JSON.stringify(body)
+    })
   assert.equal((await put('?set=true&ifNoneMatch=*', { value: null, ttl: '8h' })).status, 200)
   const options = { ttl: '8h', ifNoneMatch: '*', address: '127.0.0.1' }
   assert.deepEqual(node.last, { op: 'set', key: 'k', value: null, options })

@@ -13,7 +13,12 @@ const COUNTER = `export default {
   onUpdate(value) { this.count += value; comet.answer(new Set([this.count])); return this }
 }`
 
-type Request = readonly [method: string, path: string, body?: unknown, headers?: Record<string, string>]
+type Request = readonly [
+  method: string,
+  path: string,
+  body?: unknown,
+  headers?: Record<string, string>
+]
 
 const UPDATE = { 'halley-update': 'true' }
 const RETRY = { ...UPDATE, 'idempotency-key': 'first', 'halley-elapsed': '0' }
@@ -53,7 +58,11 @@ const UNUSUAL: readonly Request[] = [
 ]
 
 /** Sends the requests to a new node, and returns the answers without what differs between two nodes. */
-async function answersTo(t: TestContext, requests: readonly Request[], wrap = (node: HalleyNode) => node) {
+async function answersTo(
+  t: TestContext,
+  requests: readonly Request[],
+  wrap = (node: HalleyNode) => node
+) {
   const node = await createNode({ listen: [], n: 1, workers: 1 })
   const gateway = await startGateway(wrap(node), { host: '127.0.0.1', port: 0, onNotice: () => {} })
   t.after(() => gateway.stop().finally(() => node.stop()))
@@ -62,8 +71,15 @@ async function answersTo(t: TestContext, requests: readonly Request[], wrap = (n
   for (const [method, path, body, headers] of requests) {
     const json = body === undefined ? {} : { body: JSON.stringify(body) }
     const sent = { ...json, headers: { 'content-type': 'application/json', ...headers } }
-    const { status, text, headers: got } = await ask(gateway.url, method, `/v1/objects/${path}`, sent)
-    const lasting = text.replace(/("(?:coordinator|version|context)":)"[^"]*"|\b[0-9a-f]{8}:/g, '$1')
+    const {
+      status,
+      text,
+      headers: got
+    } = await ask(gateway.url, method, `/v1/objects/${path}`, sent)
+    const lasting = text.replace(
+      /("(?:coordinator|version|context)":)"[^"]*"|\b[0-9a-f]{8}:/g,
+      '$1'
+    )
     answers.push({ status, text: lasting, headers: Object.keys(got) })
   }
   const { gets, puts, failures } = node.status().counters
@@ -78,7 +94,9 @@ for (const [kind, requests] of Object.entries({ usual: USUAL, unusual: UNUSUAL }
   })
 
 test('usual requests skip the methods of the library', async (t) => {
-  const mocks = (['get', 'set', 'put'] as const).map((name) => t.mock.method(Client.prototype, name).mock)
+  const mocks = (['get', 'set', 'put'] as const).map(
+    (name) => t.mock.method(Client.prototype, name).mock
+  )
   await answersTo(t, USUAL)
   const keys = mocks.flatMap(({ calls }) => calls.map((call) => call.arguments[0]))
   assert.deepEqual(

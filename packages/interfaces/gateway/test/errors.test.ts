@@ -60,7 +60,9 @@ test('details of an error cannot replace its code or message', async (t) => {
   node.getting = async () => {
     throw new HalleyError('REFUSED', 'no', { code: 'OK', message: 'fine' })
   }
-  assert.deepEqual((await ask('GET', '/v1/objects/k')).json, { error: { code: 'REFUSED', message: 'no' } })
+  assert.deepEqual((await ask('GET', '/v1/objects/k')).json, {
+    error: { code: 'REFUSED', message: 'no' }
+  })
 })
 
 test('an unknown error code keeps its name and has status 500', () => {

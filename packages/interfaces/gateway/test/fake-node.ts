@@ -55,7 +55,12 @@ export const GOT: GetResult = {
   coordinator: 'nodeA'
 }
 
-export const ABSENT: GetResult = { found: false, context: 'ctx.2', usage: USAGE, coordinator: 'nodeA' }
+export const ABSENT: GetResult = {
+  found: false,
+  context: 'ctx.2',
+  usage: USAGE,
+  coordinator: 'nodeA'
+}
 
 export const INSPECTED: Inspection = {
   coordinator: 'nodeA',
@@ -222,7 +227,10 @@ export class FakeNode implements HalleyNode {
   readonly names: Pick<GetOptions, 'requestId' | 'traced'>[] = []
   putting: () => Promise<WriteResult> = async () => WRITTEN
   getting: () => Promise<GetResult> = async () => GOT
-  deleting: () => Promise<WriteResult & { found: boolean }> = async () => ({ ...WRITTEN, found: true })
+  deleting: () => Promise<WriteResult & { found: boolean }> = async () => ({
+    ...WRITTEN,
+    found: true
+  })
   logging: (after: number) => Logged = () => ({ lines: [], lost: false })
   sourcing: () => Promise<readonly ObjectSource[]> = async () => []
   inspecting: () => Promise<Inspection> = async () => INSPECTED
@@ -306,7 +314,11 @@ export class FakeNode implements HalleyNode {
     return this.looking()
   }
 
-  exporting: (next?: string) => Promise<ExportPage> = async () => ({ objects: [], unread: [], silent: [] })
+  exporting: (next?: string) => Promise<ExportPage> = async () => ({
+    objects: [],
+    unread: [],
+    silent: []
+  })
 
   export(next?: string) {
     return this.exporting(next)

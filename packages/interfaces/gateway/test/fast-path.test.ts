@@ -30,7 +30,9 @@ async function connected(t: TestContext, port: number): Promise<Get> {
   t.after(() => socket.destroy())
   await once(socket, 'connect')
   return async (path, headers = {}) => {
-    const lines = Object.entries({ Host: '127.0.0.1', ...headers }).map((pair) => `${pair.join(': ')}\r\n`)
+    const lines = Object.entries({ Host: '127.0.0.1', ...headers }).map(
+      (pair) => `${pair.join(': ')}\r\n`
+    )
     socket.write(`GET ${path} HTTP/1.1\r\n${lines.join('')}\r\n`)
     let text = ''
     while (!isWhole(text)) text += (await once(socket, 'data'))[0]
@@ -40,7 +42,10 @@ async function connected(t: TestContext, port: number): Promise<Get> {
 
 function isWhole(text: string): boolean {
   const [head, body] = text.split('\r\n\r\n')
-  return body !== undefined && body.length >= Number(/content-length: (\d+)/.exec(head as string)?.[1] ?? 0)
+  return (
+    body !== undefined &&
+    body.length >= Number(/content-length: (\d+)/.exec(head as string)?.[1] ?? 0)
+  )
 }
 
 /** Without what is new in each answer. */
@@ -118,12 +123,18 @@ test('only a simple get with the same headers bypasses fastify', async (t) => {
   assert.equal(await isHooked('/v1/objects/k'), true)
   assert.equal(await isHooked('/v1/objects/k'), false)
   assert.equal(await isHooked('/v1/objects/other.key'), false)
-  for (const path of ['/v1/objects/k?payload=1', '/v1/objects/%6b', '/v1/objects/k/inspect', '/v1/objects/'])
+  for (const path of [
+    '/v1/objects/k?payload=1',
+    '/v1/objects/%6b',
+    '/v1/objects/k/inspect',
+    '/v1/objects/'
+  ])
     assert.equal(await isHooked(path), true, path)
   const headers = { Origin: 'https://foreign.example' }
   assert.equal(await isHooked('/v1/objects/k', headers), true)
   for (const name of ['If-None-Match', 'X-Request-Id'])
-    for (const _ of [1, 2]) assert.equal(await isHooked('/v1/objects/k', { [name]: 'x' }), true, name)
+    for (const _ of [1, 2])
+      assert.equal(await isHooked('/v1/objects/k', { [name]: 'x' }), true, name)
   assert.equal(await isHooked('/v1/objects/k'), true)
   assert.equal(await isHooked('/v1/objects/k'), false)
   isStopping = true
@@ -145,7 +156,10 @@ test('a connection that may get may not do so with another token, host or page',
   assert.equal(await statusOf(known), '200')
   const other = await connected(t, Number(new URL(gateway.url).port))
   await other('/v1/objects/k', known)
-  assert.match(await other('/v1/objects/k', { Authorization: 'Bearer 2c26b46b68ffc68ff99b453d' }), /^\S+ 401/)
+  assert.match(
+    await other('/v1/objects/k', { Authorization: 'Bearer 2c26b46b68ffc68ff99b453d' }),
+    /^\S+ 401/
+  )
   await writeFile(file, 'read 9f86d081884c7d659a2feaa0\n')
   await gateway.reload()
   assert.equal(await statusOf(known), '401')

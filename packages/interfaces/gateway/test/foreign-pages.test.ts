@@ -31,7 +31,11 @@ test('every request with a foreign host name is refused', async (t) => {
       ['GET', '/nowhere']
     ] as const) {
       const { status, json } = await ask(method, path, { headers: { host } })
-      assert.deepEqual([status, json.error.code], [403, 'HOST_FOREIGN'], `${method} ${path} at ${host}`)
+      assert.deepEqual(
+        [status, json.error.code],
+        [403, 'HOST_FOREIGN'],
+        `${method} ${path} at ${host}`
+      )
     }
   }
   assert.deepEqual(node.asked, [])
@@ -55,10 +59,16 @@ test('names given by the operator are accepted, and so is the address listened o
   const { ask: asked } = await served(t, {}, { names: ['Node7.example', 'halley.internal'] })
   for (const host of ['node7.example', 'NODE7.EXAMPLE:80', 'halley.internal'])
     assert.equal((await asked('GET', '/healthz', { headers: { host } })).status, 200, host)
-  const everywhere = await startGateway(new FakeNode(), { host: '0.0.0.0', port: 0, insecure: true })
+  const everywhere = await startGateway(new FakeNode(), {
+    host: '0.0.0.0',
+    port: 0,
+    insecure: true
+  })
   t.after(() => everywhere.stop())
   const { port } = new URL(everywhere.url)
-  const got = await ask(`http://127.0.0.1:${port}`, 'GET', '/healthz', { headers: { host: '127.0.0.1' } })
+  const got = await ask(`http://127.0.0.1:${port}`, 'GET', '/healthz', {
+    headers: { host: '127.0.0.1' }
+  })
   assert.equal(got.status, 200)
 })
 
@@ -80,12 +90,20 @@ test('a foreign page is refused by its Origin or by Sec-Fetch-Site', async (t) =
   for (const headers of foreign) {
     for (const [method, path, sent] of [
       ['GET', '/v1/objects/k?payload=1', { headers }],
-      ['PUT', '/v1/objects/k', { headers: { ...headers, ...CODE_BODY }, body: 'export default {}' }],
+      [
+        'PUT',
+        '/v1/objects/k',
+        { headers: { ...headers, ...CODE_BODY }, body: 'export default {}' }
+      ],
       ['POST', '/v1/repair', { headers: { ...headers, ...JSON_BODY }, body: '{"all":true}' }],
       ['OPTIONS', '/v1/objects/k', { headers }]
     ] as const) {
       const { status, json } = await ask(method, path, sent)
-      assert.deepEqual([status, json.error.code], [403, 'ORIGIN_FOREIGN'], JSON.stringify([method, headers]))
+      assert.deepEqual(
+        [status, json.error.code],
+        [403, 'ORIGIN_FOREIGN'],
+        JSON.stringify([method, headers])
+      )
     }
   }
   assert.deepEqual(node.asked, [])
@@ -100,7 +118,11 @@ test('pages of the gateway itself, typed addresses and other programs are served
     { origin: `http://${host}`, 'sec-fetch-site': 'same-origin' },
     { 'sec-fetch-site': 'none' }
   ])
-    assert.equal((await ask('GET', '/v1/objects/k', { headers })).status, 200, JSON.stringify(headers))
+    assert.equal(
+      (await ask('GET', '/v1/objects/k', { headers })).status,
+      200,
+      JSON.stringify(headers)
+    )
 })
 
 test('a foreign host name is also refused on a connection that is kept alive', async (t) => {
@@ -120,7 +142,14 @@ test('a node on IPv6 accepts its printed URL, and its address in any spelling', 
     host: '::',
     insecure: true,
     port: 0,
-    names: ['FD00:0::5', '[2001:db8::7]:7070', ' http://Node7.example:7070/\n', '192.0.2.7', '', '*']
+    names: [
+      'FD00:0::5',
+      '[2001:db8::7]:7070',
+      ' http://Node7.example:7070/\n',
+      '192.0.2.7',
+      '',
+      '*'
+    ]
   })
   t.after(() => gateway.stop())
   const { host: printed, port } = new URL(gateway.url)
@@ -144,17 +173,29 @@ test('a node on IPv6 accepts its printed URL, and its address in any spelling', 
 
 test('all spellings of a host have one normal form', async () => {
   const spellings = fc.ipV6().chain((address) => {
-    const full = [address, address.toUpperCase(), `[${address}]`, `[${address}]:7070`, `${address}%eth0`]
+    const full = [
+      address,
+      address.toUpperCase(),
+      `[${address}]`,
+      `[${address}]:7070`,
+      `${address}%eth0`
+    ]
     return fc.constantFrom(...full).map((text) => [address, text] as const)
   })
   await fc.assert(
-    fc.property(spellings, fc.domain(), fc.ipV4(), fc.nat(65_535), ([address, text], name, v4, port) => {
-      const found = normalizeHost(text)
-      assert.equal(found, normalizeHost(address))
-      assert.notEqual(isIP(found ?? ''), 0)
-      assert.equal(normalizeHost(`${name.toUpperCase()}.:${port}`), name.toLowerCase())
-      assert.equal(normalizeHost(`[::ffff:${v4}]:${port}`), v4)
-    }),
+    fc.property(
+      spellings,
+      fc.domain(),
+      fc.ipV4(),
+      fc.nat(65_535),
+      ([address, text], name, v4, port) => {
+        const found = normalizeHost(text)
+        assert.equal(found, normalizeHost(address))
+        assert.notEqual(isIP(found ?? ''), 0)
+        assert.equal(normalizeHost(`${name.toUpperCase()}.:${port}`), name.toLowerCase())
+        assert.equal(normalizeHost(`[::ffff:${v4}]:${port}`), v4)
+      }
+    ),
     { seed: 21, numRuns: 500 }
   )
   await fc.assert(
@@ -175,12 +216,20 @@ test('pages of an allowed origin are served, and may read the answers', async (t
   assert.match(String(headers['access-control-expose-headers']), /Halley-Context/)
   const failed = await ask('GET', '/nowhere', { headers: page })
   assert.deepEqual([failed.status, failed.headers['access-control-allow-origin']], [404, origin])
-  const asked = { 'access-control-request-method': 'PUT', 'access-control-request-headers': 'if-match' }
+  const asked = {
+    'access-control-request-method': 'PUT',
+    'access-control-request-headers': 'if-match'
+  }
   const before = await ask('OPTIONS', '/v1/objects/k', { headers: { ...page, ...asked } })
-  assert.deepEqual([before.status, before.headers['access-control-allow-headers']], [204, 'if-match'])
+  assert.deepEqual(
+    [before.status, before.headers['access-control-allow-headers']],
+    [204, 'if-match']
+  )
   const others = ['https://evil.example', 'http://app.example', 'https://app.example:8443', 'null']
   for (const other of others) {
-    const { status, headers } = await ask('GET', '/v1/objects/k', { headers: { origin: other, ...asked } })
+    const { status, headers } = await ask('GET', '/v1/objects/k', {
+      headers: { origin: other, ...asked }
+    })
     assert.deepEqual([status, headers['access-control-allow-origin']], [403, undefined], other)
   }
   // An allowed page, too, must not use a name that its owner made to lead here.

@@ -3,7 +3,12 @@ import test from 'node:test'
 import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { CODE_BODY, JSON_BODY, type Sent, served } from './served.ts'
 
-const PUT_JSON: readonly (readonly [body: string, status: number, code: string, message: RegExp])[] = [
+const PUT_JSON: readonly (readonly [
+  body: string,
+  status: number,
+  code: string,
+  message: RegExp
+])[] = [
   ['', 400, 'REQUEST_INVALID', /needs a body/],
   ['{', 400, 'JSON_INVALID', /the body is not JSON/],
   ['{"value": 1} x', 400, 'JSON_INVALID', /not JSON/],
@@ -45,7 +50,8 @@ test('every invalid body of a put is refused with its reason', async (t) => {
 
 test('the same name in different objects of a body, or in a string, is not a repeated name', async (t) => {
   const { node, ask } = await served(t)
-  const body = '{"value": [{"a": "a", "b": {"a": ["a", "\\"a", {"a": 1}]}}, {"a": "{\\"a\\":1,\\"a\\":2}"}]}'
+  const body =
+    '{"value": [{"a": "a", "b": {"a": ["a", "\\"a", {"a": 1}]}}, {"a": "{\\"a\\":1,\\"a\\":2}"}]}'
   assert.equal((await ask('PUT', '/v1/objects/k', { headers: JSON_BODY, body })).status, 200)
   assert.equal(node.asked.length, 1)
 })
@@ -54,7 +60,11 @@ const BODIES: readonly (readonly [sent: Sent, status: number, code: string])[] =
   [{ headers: { 'content-type': 'text/plain' }, body: '{}' }, 415, 'MEDIA_TYPE_UNSUPPORTED'],
   [{ headers: { 'content-type': 'nonsense' }, body: '{}' }, 415, 'MEDIA_TYPE_UNSUPPORTED'],
   [{ body: '{"value": 1}' }, 415, 'MEDIA_TYPE_UNSUPPORTED'],
-  [{ headers: { ...JSON_BODY, 'content-encoding': 'gzip' }, body: 'x' }, 415, 'MEDIA_TYPE_UNSUPPORTED'],
+  [
+    { headers: { ...JSON_BODY, 'content-encoding': 'gzip' }, body: 'x' },
+    415,
+    'MEDIA_TYPE_UNSUPPORTED'
+  ],
   [
     { headers: { 'content-type': 'application/json; charset=latin1' }, body: '{}' },
     415,
@@ -101,7 +111,10 @@ test('a body is UTF-8, however its type says so, and other encodings are refused
     ['application/json; charset=us-ascii', json]
   ]
   for (const [type, body] of bodies) {
-    const { status, text } = await ask('PUT', '/v1/objects/k', { headers: { 'content-type': type }, body })
+    const { status, text } = await ask('PUT', '/v1/objects/k', {
+      headers: { 'content-type': type },
+      body
+    })
     assert.equal(status, 200, `${type}: ${text}`)
     assert.match(JSON.stringify(node.asked.at(-1)), /"value":"café"/, type)
   }

@@ -73,7 +73,12 @@ test('HTTP that comes in', async (t) => {
   const tokens = join(temporaryFolder(t), 'tokens')
   await writeFile(tokens, 'operate halleys-own')
   const node = await createNode({ listen: [], n: 1, workers: 1, webhooks: { stripe } })
-  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0, tokens, onNotice: () => {} })
+  const gateway = await startGateway(node, {
+    host: '127.0.0.1',
+    port: 0,
+    tokens,
+    onNotice: () => {}
+  })
   t.after(() => gateway.stop().then(() => node.stop()))
   const deploy = async (name: string, source: string) =>
     node.classes.deploy(name, { code: await codeWithPackages(source) })
@@ -93,7 +98,12 @@ test('HTTP that comes in', async (t) => {
   const { methods } = await deploy('echo', ECHO)
 
   await t.test('a request arrives as it was sent, without cookies and tokens', async () => {
-    const sent = { cookie: 'a=1', 'halley-jwt': 'x', origin: 'https://other.test', 'content-type': 'odd;; =' }
+    const sent = {
+      cookie: 'a=1',
+      'halley-jwt': 'x',
+      origin: 'https://other.test',
+      'content-type': 'odd;; ='
+    }
     const answer = await ask(
       'PATCH',
       'echo/a%2Fb/c?user=d',
@@ -135,7 +145,10 @@ test('HTTP that comes in', async (t) => {
 
   await t.test('the response cannot act for the origin', async () => {
     const { headers } = await ask('GET', 'echo/a')
-    assert.match(headers['content-security-policy'], /^sandbox (?!.*same-origin).*, img-src 'none'$/)
+    assert.match(
+      headers['content-security-policy'],
+      /^sandbox (?!.*same-origin).*, img-src 'none'$/
+    )
     assert.deepEqual(
       ['x-content-type-options', 'x-own', 'set-cookie', 'service-worker-allowed'].map(
         (name) => headers[name]
@@ -183,7 +196,10 @@ test('HTTP that comes in', async (t) => {
     })
     assert.equal((await ask('POST', 'billing/main', signed('whsec_forged'), payload)).status, 422)
     assert.equal((await ask('POST', 'billing/main', signed(SECRET), payload)).status, 200)
-    assert.deepEqual([await run.result(), (await run.status()).progress], [['pi_1', 'evt_1'], '***'])
+    assert.deepEqual(
+      [await run.result(), (await run.status()).progress],
+      [['pi_1', 'evt_1'], '***']
+    )
     assert.deepEqual(asked[0]?.slice(0, 3), [
       '/v1/payment_intents',
       `Bearer ${KEY}`,

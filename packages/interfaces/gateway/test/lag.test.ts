@@ -18,7 +18,9 @@ test('the lag of the event loop is how late its timers were since the last scrap
     }
     const { text } = await ask('GET', '/metrics')
     const gauges = text.matchAll(/^nodejs_eventloop_lag_(\w+)_seconds (.*)$/gm)
-    return Object.fromEntries(gauges.map(([, name, seconds]) => [name, Math.round(Number(seconds) * 1_000)]))
+    return Object.fromEntries(
+      gauges.map(([, name, seconds]) => [name, Math.round(Number(seconds) * 1_000)])
+    )
   }
   const none = { min: 0, max: 0, mean: 0, stddev: 0, p50: 0, p90: 0, p99: 0 }
   assert.deepEqual(await lagsAfter(0, 0), none)

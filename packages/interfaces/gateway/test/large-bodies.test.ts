@@ -15,7 +15,9 @@ function linesIn(text: string): unknown[] {
   return [...hashes]
 }
 
-const LINES = Array.from({ length: 20_000 }, (_, at) => (at % 7 === 0 ? '' : `${at}, "€" C:\\new\\`))
+const LINES = Array.from({ length: 20_000 }, (_, at) =>
+  at % 7 === 0 ? '' : `${at}, "€" C:\\new\\`
+)
 
 test('a long list gives its lines one by one, as an array and as a text', () => {
   assert.deepEqual(linesIn(JSON.stringify({ hashes: LINES }, null, 1)), LINES)
@@ -25,7 +27,13 @@ test('a long list gives its lines one by one, as an array and as a text', () => 
 
 test('a long list that is malformed, or has an endless line, is refused', () => {
   const items = JSON.stringify(LINES).slice(1, -1)
-  for (const list of [`[${items},]`, `[${items},,${items}]`, `[,${items}]`, `[${items}] 1`, `[${items}`])
+  for (const list of [
+    `[${items},]`,
+    `[${items},,${items}]`,
+    `[,${items}]`,
+    `[${items}] 1`,
+    `[${items}`
+  ])
     assert.throws(() => linesIn(`{"hashes":${list}}`), { code: 'JSON_INVALID' })
   const endless = `"${'x'.repeat(7_000_000)}"`
   for (const list of [endless, `[${endless},""]`])

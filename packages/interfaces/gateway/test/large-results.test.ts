@@ -40,7 +40,10 @@ test('large results', async (t) => {
 
   await t.test('are written as JSON without being decoded', async (t) => {
     const add = t.mock.method(Set.prototype, 'add')
-    for (const [types, expected] of Object.entries({ true: toJson(sets), false: toPlainJson(sets) })) {
+    for (const [types, expected] of Object.entries({
+      true: toJson(sets),
+      false: toPlainJson(sets)
+    })) {
       const headers = { 'halley-types': types }
       for (const [method, path] of [
         ['POST', '/v1/classes/sets/one/read'],
@@ -49,10 +52,17 @@ test('large results', async (t) => {
       ] as const) {
         // The second request on a connection takes the fast path.
         for (const _ of [1, 2])
-          assert.deepEqual((await ask(gateway.url, method, path, { headers, agent })).json.value, expected)
+          assert.deepEqual(
+            (await ask(gateway.url, method, path, { headers, agent })).json.value,
+            expected
+          )
         assert.deepEqual((await socket.ask({ id: 1, method, path, headers })).body.value, expected)
       }
-      for (const path of ['/v1/classes/sets/one/read', '/v1/queries/sets/all', '/v1/objects/plain/watch']) {
+      for (const path of [
+        '/v1/classes/sets/one/read',
+        '/v1/queries/sets/all',
+        '/v1/objects/plain/watch'
+      ]) {
         const watcher = await opened(gateway.url)
         assert.deepEqual((await watcher.ask({ id: 1, path, headers })).body.value, expected)
         watcher.socket.terminate()
@@ -68,7 +78,11 @@ test('large results', async (t) => {
       const { value, patch } = (await socket.next()).body
       return patch ?? value.length
     }
-    await socket.ask({ id: 2, path: '/v1/classes/sets/two/read', headers: { 'halley-patches': 'true' } })
+    await socket.ask({
+      id: 2,
+      path: '/v1/classes/sets/two/read',
+      headers: { 'halley-patches': 'true' }
+    })
     assert.deepEqual(await resized(1_001), [{ op: 'add', path: '/1000', value: [MEMBER] }])
     assert.equal(await resized(10_000), 10_000)
     assert.equal(await resized(9_999), 9_999)

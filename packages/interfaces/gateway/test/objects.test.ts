@@ -14,7 +14,10 @@ test('a put takes value, code, quorum and lifetime from its JSON body, and the c
     w: 3,
     ttl: '8h'
   })
-  const got = await ask('PUT', '/v1/objects/k', { headers: { ...JSON_BODY, 'Halley-Context': 'c.1' }, body })
+  const got = await ask('PUT', '/v1/objects/k', {
+    headers: { ...JSON_BODY, 'Halley-Context': 'c.1' },
+    body
+  })
   assert.equal(got.status, 200)
   const { context, ...answer } = WRITTEN
   assert.deepEqual(got.json, answer)
@@ -25,7 +28,10 @@ test('a put takes value, code, quorum and lifetime from its JSON body, and the c
 
 test('a put takes a body of JavaScript as the code', async (t) => {
   const { node, ask } = await served(t)
-  const got = await ask('PUT', '/v1/objects/k', { headers: CODE_BODY, body: 'export default { é: 1 }' })
+  const got = await ask('PUT', '/v1/objects/k', {
+    headers: CODE_BODY,
+    body: 'export default { é: 1 }'
+  })
   assert.equal(got.status, 200)
   assert.deepEqual(node.last, {
     op: 'put',
@@ -39,8 +45,15 @@ test('values that plain JSON cannot express reach the node and the client unchan
   const value = { bytes: { $bytes: 'aGk=' }, big: { $bigint: '-5' }, plain: null }
   await ask('PUT', '/v1/objects/k', { headers: JSON_BODY, body: JSON.stringify({ value }) })
   assert(node.last?.op === 'put')
-  assert.deepEqual(node.last.options.value, { bytes: new Uint8Array([104, 105]), big: -5n, plain: null })
-  node.getting = async () => ({ ...GOT, value: { bytes: new Uint8Array([104, 105]), big: -5n, plain: null } })
+  assert.deepEqual(node.last.options.value, {
+    bytes: new Uint8Array([104, 105]),
+    big: -5n,
+    plain: null
+  })
+  node.getting = async () => ({
+    ...GOT,
+    value: { bytes: new Uint8Array([104, 105]), big: -5n, plain: null }
+  })
   assert.deepEqual((await ask('GET', '/v1/objects/k')).json.value, value)
 })
 
@@ -121,7 +134,11 @@ test('a delete passes the context', async (t) => {
   const got = await ask('DELETE', '/v1/objects/k', { headers: { 'Halley-Context': 'c.1' } })
   assert.equal(got.status, 200)
   assert.deepEqual(got.json.versions, WRITTEN.versions)
-  assert.deepEqual(node.last, { op: 'delete', key: 'k', options: { address: '127.0.0.1', context: 'c.1' } })
+  assert.deepEqual(node.last, {
+    op: 'delete',
+    key: 'k',
+    options: { address: '127.0.0.1', context: 'c.1' }
+  })
 })
 
 test('a delete passes its payload, and refuses other parameters', async (t) => {
@@ -134,7 +151,10 @@ test('a delete passes its payload, and refuses other parameters', async (t) => {
   })
   for (const query of ['payload={', 'payload=1&payload=2', 'wait=5s']) {
     const refused = await ask('DELETE', `/v1/objects/k?${query}`)
-    assert.equal(refused.json.error.code, query === 'payload={' ? 'JSON_INVALID' : 'REQUEST_INVALID')
+    assert.equal(
+      refused.json.error.code,
+      query === 'payload={' ? 'JSON_INVALID' : 'REQUEST_INVALID'
+    )
   }
 })
 
@@ -184,7 +204,10 @@ test('the header Halley-Update asks for an update, and takes no value but true',
   await ask('PUT', '/v1/objects/k', { headers: { ...JSON_BODY, 'Halley-Update': 'true' }, body })
   const options = { address: '127.0.0.1', update: true, value: 1 }
   assert.deepEqual(node.last, { op: 'put', key: 'k', options })
-  const wrong = await ask('PUT', '/v1/objects/k', { headers: { ...JSON_BODY, 'Halley-Update': 'no' }, body })
+  const wrong = await ask('PUT', '/v1/objects/k', {
+    headers: { ...JSON_BODY, 'Halley-Update': 'no' },
+    body
+  })
   assert.deepEqual([wrong.status, wrong.json.error.code], [400, 'REQUEST_INVALID'])
 })
 
@@ -193,8 +216,15 @@ test('the header Halley-Pin passes a pin, and a mismatch is answered with 412', 
   const pin = 'a'.repeat(64)
   await ask('GET', '/v1/objects/k', { headers: { 'Halley-Pin': pin } })
   assert.deepEqual(node.last, { op: 'get', key: 'k', options: { address: '127.0.0.1', pin } })
-  await ask('PUT', '/v1/objects/k', { headers: { ...JSON_BODY, 'Halley-Pin': pin }, body: '{"value":1}' })
-  assert.deepEqual(node.last, { op: 'put', key: 'k', options: { address: '127.0.0.1', pin, value: 1 } })
+  await ask('PUT', '/v1/objects/k', {
+    headers: { ...JSON_BODY, 'Halley-Pin': pin },
+    body: '{"value":1}'
+  })
+  assert.deepEqual(node.last, {
+    op: 'put',
+    key: 'k',
+    options: { address: '127.0.0.1', pin, value: 1 }
+  })
   node.getting = async () => {
     throw new HalleyError('PIN_MISMATCH', 'other code', { pin, found: 'b' })
   }

@@ -10,7 +10,10 @@ test('status, peers and lookup answer what the node says', async (t) => {
   const http = { connections: 1, allowed: 1_024, refused: 0, open: false }
   assert.deepEqual((await ask('GET', '/v1/status')).json, { ...node.status(), http })
   assert.deepEqual((await ask('GET', '/v1/peers')).json, { peers: node.peers() })
-  assert.deepEqual((await ask('GET', '/v1/lookup/a%2Fb')).json, { key: 'a/b', nodes: ['nodeA', 'nodeB'] })
+  assert.deepEqual((await ask('GET', '/v1/lookup/a%2Fb')).json, {
+    key: 'a/b',
+    nodes: ['nodeA', 'nodeB']
+  })
 })
 
 test('metrics contain the counters, the load, and the requests by route', async (t) => {
@@ -32,7 +35,10 @@ test('metrics contain the counters, the load, and the requests by route', async 
   assert.match(text, /^halley_coordinate_error_ratio 0\.125$/m)
   assert.match(text, /^halley_records 2$/m)
   assert.match(text, /^halley_uptime_seconds 1\.5$/m)
-  assert.match(text, /duration_seconds_count\{route="\/v1\/objects\/:key",method="GET",status="200"\} 1$/m)
+  assert.match(
+    text,
+    /duration_seconds_count\{route="\/v1\/objects\/:key",method="GET",status="200"\} 1$/m
+  )
   assert.match(text, /duration_seconds_count\{route="unknown",method="GET",status="404"\} 1$/m)
   assert.doesNotMatch(text, /secret-key/)
   const again = await ask('GET', '/metrics')
@@ -52,7 +58,10 @@ test('metrics contain the version, and the commit if it is known', async (t) => 
   ] as const) {
     process.env.HALLEY_COMMIT = commit
     const { text } = await (await served(t)).ask('GET', '/metrics')
-    assert(text.includes(`\n# TYPE halley_build_info gauge\nhalley_build_info{${labels}} 1\n`), text)
+    assert(
+      text.includes(`\n# TYPE halley_build_info gauge\nhalley_build_info{${labels}} 1\n`),
+      text
+    )
   }
 })
 
@@ -61,7 +70,10 @@ test('metrics contain every counter of the node with its description', async (t)
   const { text } = await ask('GET', '/metrics')
   for (const [name, sentence] of Object.entries(COUNTERS)) {
     const metric = `halley_${name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}_total`
-    assert(text.includes(`# HELP ${metric} ${sentence}\n# TYPE ${metric} counter\n${metric} `), metric)
+    assert(
+      text.includes(`# HELP ${metric} ${sentence}\n# TYPE ${metric} counter\n${metric} `),
+      metric
+    )
   }
 })
 

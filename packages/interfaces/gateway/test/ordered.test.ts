@@ -22,7 +22,10 @@ test('ordered objects over HTTP', async (t) => {
     }
     const response = await fetch(`${urls[at]}/v1/${path}`, { method, headers, ...sent })
     const { status } = response
-    const [etag, revision] = [response.headers.get('etag'), Number(response.headers.get('halley-revision'))]
+    const [etag, revision] = [
+      response.headers.get('etag'),
+      Number(response.headers.get('halley-revision'))
+    ]
     return { status, etag, revision, body: JSON.parse((await response.text()) || '{}') }
   }
 
@@ -39,7 +42,10 @@ test('ordered objects over HTTP', async (t) => {
     assert.equal((await ask(1, 'GET', 'ordered/seat', { 'if-none-match': etag })).status, 304)
     for (const path of ['ordered?prefix=se', 'keys?ordered=true'])
       assert.equal((await ask(1, 'GET', path)).body.keys[0].revision, revision)
-    assert.equal((await ask(1, 'PUT', 'ordered/seat', { 'if-match': etag }, { value: 2 })).status, 200)
+    assert.equal(
+      (await ask(1, 'PUT', 'ordered/seat', { 'if-match': etag }, { value: 2 })).status,
+      200
+    )
     assert.equal((await ask(0, 'DELETE', 'ordered/seat', { 'if-match': etag })).status, 412)
     await ask(0, 'DELETE', 'ordered/seat')
     const absent = await ask(0, 'GET', 'ordered/seat')
@@ -52,13 +58,17 @@ test('ordered objects over HTTP', async (t) => {
       await ask(0, 'PUT', 'ordered/tickets', {}, { code: TICKETS })
       const id = { 'idempotency-key': 'first' }
       assert.equal((await ask(0, 'HEAD', 'ordered/tickets', id)).status, 200)
-      for (const at of [0, 1]) assert.equal((await ask(at, 'GET', 'ordered/tickets', id)).body.value, 1)
+      for (const at of [0, 1])
+        assert.equal((await ask(at, 'GET', 'ordered/tickets', id)).body.value, 1)
       assert.equal((await ask(1, 'GET', 'ordered/tickets')).body.value, 2)
     }
   )
 
   await t.test('a flag that is not a boolean is refused', async () => {
-    assert.equal((await ask(0, 'POST', 'import', {}, { key: 'k', ordered: 'true', value: 1 })).status, 400)
+    assert.equal(
+      (await ask(0, 'POST', 'import', {}, { key: 'k', ordered: 'true', value: 1 })).status,
+      400
+    )
     assert.equal((await ask(0, 'POST', 'recover', {}, { dryRun: 'true' })).status, 400)
   })
 })

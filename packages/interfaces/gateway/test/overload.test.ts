@@ -61,18 +61,25 @@ test('no get runs for a client that has left while the node was paused, on an ol
   await ask(node.http, 'GET', '/healthz')
   for (const connect of [() => old, clients]) {
     await whilePaused(async () => {
-      for (const { socket } of await connect()) socket.write(getOf('counter'), () => socket.destroy())
+      for (const { socket } of await connect())
+        socket.write(getOf('counter'), () => socket.destroy())
     }, NOTICED_PAUSE_MS)
-    if (connect !== clients) await Promise.all([setTimeout(100), ...old.map(({ closed }) => closed)])
+    if (connect !== clients)
+      await Promise.all([setTimeout(100), ...old.map(({ closed }) => closed)])
   }
   assert.equal((await ask(node.http, 'GET', '/v1/objects/counter')).json.value, 0)
-  assert.doesNotMatch((await ask(node.http, 'GET', '/metrics')).text, /errors_total\{code="BUSY"\} [1-9]/)
+  assert.doesNotMatch(
+    (await ask(node.http, 'GET', '/metrics')).text,
+    /errors_total\{code="BUSY"\} [1-9]/
+  )
 })
 
 test('a burst beyond the limit on requests in flight succeeds, and a health check overtakes it', async () => {
   let answered = 0
   const { puts, check } = await whilePaused(() => ({
-    puts: Array.from({ length: 400 }, (_, at) => put(`burst${at}`, { value: at }).finally(() => answered++)),
+    puts: Array.from({ length: 400 }, (_, at) =>
+      put(`burst${at}`, { value: at }).finally(() => answered++)
+    ),
     check: ask(node.http, 'GET', '/healthz').then(() => answered)
   }))
   assert.deepEqual(new Set((await Promise.all(puts)).map(({ status }) => status)), new Set([200]))
@@ -149,8 +156,13 @@ test('a client that finds no free connection counts as lost', (t) => {
 test('a lasting surge gets BUSY, and the operator sees it while it lasts', async (t) => {
   const { statuses, end } = await startSurge(t)
   const problems = async (): Promise<string[]> =>
-    (await ask(node.http, 'GET', '/v1/health')).json.problems.map(({ kind }: { kind: string }) => kind)
-  await until(() => /short of CPU/.test(log) && statuses.has(429), 'a refusal, and the line in the log')
+    (await ask(node.http, 'GET', '/v1/health')).json.problems.map(
+      ({ kind }: { kind: string }) => kind
+    )
+  await until(
+    () => /short of CPU/.test(log) && statuses.has(429),
+    'a refusal, and the line in the log'
+  )
   // An earlier test may have caused that line. The problem then appears only at the node's next health check.
   await until(async () => (await problems()).includes('overloaded'), 'the problem')
   assert.ok((await metric('halley_busy_clients_total')) > 0)

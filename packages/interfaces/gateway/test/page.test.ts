@@ -23,7 +23,10 @@ const LOOPBACK = { host: '127.0.0.1', port: 0 }
 const SCRIPT = 'console.log("a line that compresses well")\n'.repeat(100)
 
 /** Returns how many pieces had to be uploaded. */
-async function publish(node: HalleyNode, contents: Record<string, string | Buffer>): Promise<number> {
+async function publish(
+  node: HalleyNode,
+  contents: Record<string, string | Buffer>
+): Promise<number> {
   const pieces = new Map<string, Buffer>()
   const page = Object.entries(contents).map(([path, content]) => {
     const bytes = Buffer.from(content)
@@ -50,7 +53,8 @@ test('a page', async (t) => {
   const node = await createNode({ workers: 1, n: 1, r: 1, w: 1 })
   const gateway = await startGateway(node, { ...LOOPBACK, page: LOOPBACK })
   t.after(() => gateway.stop().then(() => node.stop()))
-  const page = (path: string, headers = {}, method = 'GET') => get(gateway.pageUrl, path, headers, method)
+  const page = (path: string, headers = {}, method = 'GET') =>
+    get(gateway.pageUrl, path, headers, method)
   const video = randomBytes(1_300_000)
   const first = {
     'index.html': '<h1>one</h1>',
@@ -96,7 +100,10 @@ test('a page', async (t) => {
     assert.equal(String(brotliDecompressSync(br.body)), SCRIPT)
     assert.equal(br.headers['cache-control'], 'no-cache')
     assert.equal(br.headers['content-type'], 'text/javascript; charset=utf-8')
-    assert.equal(String(gunzipSync((await page(path, { 'accept-encoding': 'br;q=0, gzip' })).body)), SCRIPT)
+    assert.equal(
+      String(gunzipSync((await page(path, { 'accept-encoding': 'br;q=0, gzip' })).body)),
+      SCRIPT
+    )
     const { headers } = await page('/')
     assert.equal(headers['cache-control'], 'no-cache')
     assert.equal((await page('/', { 'if-none-match': `W/${headers.etag}` })).status, 304)
@@ -110,14 +117,18 @@ test('a page', async (t) => {
     )
     assert.deepEqual((await page('/film.mp4', { range: 'bytes=-10' })).body, video.subarray(-10))
     assert.equal((await page('/film.mp4', { range: 'bytes=1300000-' })).status, 416)
-    assert.equal((await page('/film.mp4', { range: 'bytes=0-1', 'if-range': '"other"' })).status, 200)
+    assert.equal(
+      (await page('/film.mp4', { range: 'bytes=0-1', 'if-range': '"other"' })).status,
+      200
+    )
   })
 
   await t.test('has another origin than the console, and may use its own node', async () => {
     for (const path of ['/console', '/v1/status', '/metrics'])
       assert.equal((await page(path)).text, '<h1>one</h1>')
     assert.deepEqual(JSON.parse((await page('/halley.json')).text), { nodes: [gateway.url] })
-    const from = async (origin: string) => (await get(gateway.url, '/v1/classes', { origin })).status
+    const from = async (origin: string) =>
+      (await get(gateway.url, '/v1/classes', { origin })).status
     const { port } = new URL(gateway.pageUrl!)
     assert.deepEqual(
       [
@@ -130,7 +141,10 @@ test('a page', async (t) => {
   })
 
   await t.test('changes at once, keeps the scripts of open tabs, and is rolled back', async () => {
-    assert.equal(await publish(node, { 'index.html': 'two', 'film.mp4': video, '404.html': 'lost' }), 2)
+    assert.equal(
+      await publish(node, { 'index.html': 'two', 'film.mp4': video, '404.html': 'lost' }),
+      2
+    )
     assert.equal((await page('/')).text, 'two')
     assert.equal((await page('/assets/index-D8x_3kQa.js')).text, SCRIPT)
     const lost = await page('/about', { accept: 'text/html' })
@@ -147,7 +161,11 @@ test('a page', async (t) => {
   })
 
   await t.test('is served although its settings are damaged', async () => {
-    for (const settings of ['{', 'null', '{"base": 1, "headers": [2, "/*", "A: \\u0000"], "hashed": {}}']) {
+    for (const settings of [
+      '{',
+      'null',
+      '{"base": 1, "headers": [2, "/*", "A: \\u0000"], "hashed": {}}'
+    ]) {
       await publish(node, { 'index.html': 'sound', [PAGE_SETTINGS_FILE]: settings })
       assert.equal((await page('/')).text, 'sound')
     }
@@ -156,7 +174,8 @@ test('a page', async (t) => {
   await t.test('keeps the files of a release for a day after it has left the list', async (t) => {
     const stored = async (content: string | Buffer) =>
       (await node.ordered.exportOne(`halley:page/${sha256(content)}`)).objects.length
-    for (let version = 0; version < 12; version++) await publish(node, { 'index.html': `v${version}` })
+    for (let version = 0; version < 12; version++)
+      await publish(node, { 'index.html': `v${version}` })
     const abandoned = Buffer.from('an upload that broke off')
     await node.releases.upload(abandoned)
     assert.deepEqual([await stored('about'), await stored(abandoned)], [1, 1])
@@ -165,7 +184,10 @@ test('a page', async (t) => {
     t.mock.method(Date, 'now', () => now() + hours * 3_600_000)
     await publish(node, { 'index.html': 'later' })
     await until(async () => (await stored(abandoned)) === 0, 'the sweep')
-    assert.deepEqual([await stored(SCRIPT), (await page('/assets/index-D8x_3kQa.js')).text], [1, SCRIPT])
+    assert.deepEqual(
+      [await stored(SCRIPT), (await page('/assets/index-D8x_3kQa.js')).text],
+      [1, SCRIPT]
+    )
     hours = 25
     for (const text of ['a day later', 'last']) await publish(node, { 'index.html': text })
     await until(async () => (await stored(SCRIPT)) === 0, 'the next sweep')
@@ -179,7 +201,11 @@ test('a page is served without a token by every node, and without a majority by 
   t.after(() => Promise.all(nodes.map((node) => node.stop())))
   for (let count = 0; count < 3; count++)
     nodes.push(
-      await createNode({ workers: 1, bootstrap: nodes[0]?.addresses() ?? [], tuning: { orderedGroups: 2 } })
+      await createNode({
+        workers: 1,
+        bootstrap: nodes[0]?.addresses() ?? [],
+        tuning: { orderedGroups: 2 }
+      })
     )
   const folder = temporaryFolder(t)
   const [tokens, pageOptions] = [join(folder, 'tokens'), join(folder, 'halley.json')]
@@ -192,12 +218,18 @@ test('a page is served without a token by every node, and without a majority by 
   })
   writeFileSync(pageOptions, '{"nodes": ["https://a.example"], "tokn": "0123456789abcdef"}')
   await assert.rejects(startGateway(nodes[2]!, options), { code: 'PAGE_OPTIONS_INVALID' })
-  writeFileSync(pageOptions, '\uFEFF{"nodes": ["https://a.example"],\r\n"token": "fedcba9876543210"}')
+  writeFileSync(
+    pageOptions,
+    '\uFEFF{"nodes": ["https://a.example"],\r\n"token": "fedcba9876543210"}'
+  )
   const gateway = await startGateway(nodes[2]!, options)
   t.after(() => gateway.stop())
   await eventually(() => publish(nodes[0]!, { 'index.html': 'hello', 'halley.json': '{}' }))
   await eventually(async () => assert.equal((await get(gateway.pageUrl, '/')).text, 'hello'))
-  assert.equal(JSON.parse((await get(gateway.pageUrl, '/halley.json')).text).token, 'fedcba9876543210')
+  assert.equal(
+    JSON.parse((await get(gateway.pageUrl, '/halley.json')).text).token,
+    'fedcba9876543210'
+  )
   await Promise.all(nodes.slice(0, 2).map((node) => node.stop()))
   assert.equal((await get(gateway.pageUrl, '/')).text, 'hello')
 })
@@ -223,7 +255,10 @@ test('a list of files is refused, or has only plain and distinct paths', async (
   const path = fc
     .array(fc.constantFrom('a', 'b', '.', '..', '', '\\', '\0', 'é'), { maxLength: 3 })
     .map((parts) => parts.join('/'))
-  const file = fc.oneof(fc.record({ path, bytes: fc.constant(0), pieces: fc.constant([]) }), fc.jsonValue())
+  const file = fc.oneof(
+    fc.record({ path, bytes: fc.constant(0), pieces: fc.constant([]) }),
+    fc.jsonValue()
+  )
   let accepted = 0
   await fc.assert(
     fc.property(fc.array(file, { maxLength: 3 }), (list) => {
@@ -234,7 +269,9 @@ test('a list of files is refused, or has only plain and distinct paths', async (
         return (error as { code: string }).code === 'REQUEST_INVALID'
       }
       accepted += paths.length
-      return new Set(paths).size === list.length && paths.every((one) => /^[abé](?:\/[abé])*$/.test(one))
+      return (
+        new Set(paths).size === list.length && paths.every((one) => /^[abé](?:\/[abé])*$/.test(one))
+      )
     }),
     { seed: 1, numRuns: 2_000 }
   )

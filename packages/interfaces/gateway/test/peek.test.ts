@@ -26,14 +26,25 @@ const ONCE = `export default {
 }`
 
 async function headersOf(method: string, path: string, sent: Record<string, string> = {}) {
-  const { status, headers } = await ask(gateway.url, method, `/v1/objects/${path}`, { headers: sent })
-  return { status, etag: headers.etag, context: headers['halley-context'], length: headers['content-length'] }
+  const { status, headers } = await ask(gateway.url, method, `/v1/objects/${path}`, {
+    headers: sent
+  })
+  return {
+    status,
+    etag: headers.etag,
+    context: headers['halley-context'],
+    length: headers['content-length']
+  }
 }
 
 test('HEAD runs no onGet, and answers the same whatever the payload is', async () => {
   const { context } = await node.put('once', { code: ONCE })
   const expected = { status: 200, etag: `"${context}"`, context, length: undefined }
-  for (const query of ['', '?wait=60s', ...['sesame', 'wrong', 'throw'].map((word) => `?payload="${word}"`)])
+  for (const query of [
+    '',
+    '?wait=60s',
+    ...['sesame', 'wrong', 'throw'].map((word) => `?payload="${word}"`)
+  ])
     for (const headers of [{}, { 'If-None-Match': '*' }, { 'Halley-Pin': sha256(ONCE) }])
       assert.deepEqual(await headersOf('HEAD', `once${query}`, headers), expected)
   assert.equal((await headersOf('HEAD', 'once', { 'Halley-Pin': sha256('other') })).status, 412)
@@ -84,7 +95,9 @@ test('a get with If-Match is answered only in the state that it names', async ()
     const { etag } = (await send('GET', 'colour', '*')).headers
     for (const method of ['GET', 'HEAD']) {
       const tags = [etag, `${old}, ${etag}`, old, `W/${etag}`, '"other"']
-      const statuses = await Promise.all(tags.map(async (tag) => (await send(method, 'colour', tag)).status))
+      const statuses = await Promise.all(
+        tags.map(async (tag) => (await send(method, 'colour', tag)).status)
+      )
       assert.deepEqual(statuses, [200, 200, 412, 412, 412])
       assert.equal((await send(method, 'absent', etag)).status, 404)
     }

@@ -9,7 +9,9 @@ async function addressSeen(
   { node, ask }: Awaited<ReturnType<typeof served>>,
   forwarded: string
 ): Promise<string | undefined> {
-  const { status } = await ask('GET', '/v1/objects/k', { headers: { 'x-forwarded-for': forwarded } })
+  const { status } = await ask('GET', '/v1/objects/k', {
+    headers: { 'x-forwarded-for': forwarded }
+  })
   assert.equal(status, 200)
   return node.last?.op === 'get' ? node.last.options?.address : assert.fail('no get')
 }
@@ -42,11 +44,17 @@ test('a named proxy may use the name of its upstream, and pages behind it are re
   // The name in `proxy_pass http://halley;`.
   const host = 'halley'
   assert.equal(await statusOf({ host }), 200)
-  assert.equal(await statusOf({ host, origin: 'https://any.example', 'sec-fetch-site': 'same-origin' }), 200)
+  assert.equal(
+    await statusOf({ host, origin: 'https://any.example', 'sec-fetch-site': 'same-origin' }),
+    200
+  )
   assert.equal(await statusOf({ host, origin: 'http://store.example' }), 200)
   assert.equal(await statusOf({ host, origin: 'http://evil.example' }), 403)
   assert.equal(await statusOf({ host, origin: 'null' }), 403)
-  assert.equal(await statusOf({ host, origin: 'https://store.example', 'sec-fetch-site': 'cross-site' }), 403)
+  assert.equal(
+    await statusOf({ host, origin: 'https://store.example', 'sec-fetch-site': 'cross-site' }),
+    403
+  )
 })
 
 test('without tokens, a named proxy does not open the node to DNS rebinding', async (t) => {

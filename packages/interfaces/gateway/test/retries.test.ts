@@ -6,7 +6,9 @@ import { STATUSES } from '../src/errors/statuses.ts'
 
 test('a retry can help after exactly the statuses that say so, and after two faults of a node', () => {
   const helped = Object.keys(STATUSES).filter((code) => retryOf({ code }) !== 'no')
-  const temporary = Object.entries(STATUSES).filter(([, status]) => [408, 429, 503, 504].includes(status))
+  const temporary = Object.entries(STATUSES).filter(([, status]) =>
+    [408, 429, 503, 504].includes(status)
+  )
   assert.deepEqual(
     helped.sort(),
     [...temporary.map(([code]) => code), 'RECORD_INVALID', 'SANDBOX_FAULT'].sort()

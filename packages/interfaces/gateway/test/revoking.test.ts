@@ -58,7 +58,10 @@ for (const [how, text, code] of [
     await change(text)
     copy.socket.resume()
     await Promise.all([watch, upload, waiting].map(({ closed }) => closed))
-    assert.ok(!(await copy.closed).endsWith('0\r\n\r\n'), 'a copy that was cut off does not look complete')
+    assert.ok(
+      !(await copy.closed).endsWith('0\r\n\r\n'),
+      'a copy that was cut off does not look complete'
+    )
     await until(() => watches[1]?.aborted === true)
     assert.equal(watches[0]?.aborted, false)
   })
@@ -78,7 +81,10 @@ for (const [how, text, code] of [
     // A get may have run a handler; a watch changes nothing.
     for (const [ended, outcome] of [[1], [2, 'unknown']]) {
       const { id, body, more } = await next()
-      assert.deepEqual([id, body.error.code, body.error.outcome, more], [ended, code, outcome, undefined])
+      assert.deepEqual(
+        [id, body.error.code, body.error.outcome, more],
+        [ended, code, outcome, undefined]
+      )
     }
     assert.equal(watches[0]?.aborted, true)
     writing.resolve(WRITTEN)

@@ -25,7 +25,9 @@ const WRITE = ['write', 'operate']
 const READ = ['read', ...WRITE]
 
 const inBothSpaces = (method: string, ...rests: string[]): string[] =>
-  ['objects', 'ordered'].flatMap((space) => rests.map((rest) => `${method} /v1/${space}/:key${rest}`))
+  ['objects', 'ordered'].flatMap((space) =>
+    rests.map((rest) => `${method} /v1/${space}/:key${rest}`)
+  )
 const under = (start: string, ...rests: string[]): string[] => rests.map((rest) => start + rest)
 
 const ROUTES: readonly (readonly [holders: readonly string[], routes: readonly string[]])[] = [
@@ -57,7 +59,11 @@ const ROUTES: readonly (readonly [holders: readonly string[], routes: readonly s
   ],
   [
     READ,
-    [...inBothSpaces('GET', '', '/inspect', '/source', '/watch'), 'GET /v1/classes', 'GET /v1/releases']
+    [
+      ...inBothSpaces('GET', '', '/inspect', '/source', '/watch'),
+      'GET /v1/classes',
+      'GET /v1/releases'
+    ]
   ],
   [[...READ, 'owned'], under('GET /v1/owned/:key', '', '/watch')],
   [
@@ -120,14 +126,29 @@ const ROUTES: readonly (readonly [holders: readonly string[], routes: readonly s
         'keys/:passkey',
         'feed'
       ),
-      ...under('POST /v1/', 'ordered/:key/cancel', 'cuts', 'compact', 'repair', 'leave', 'recover', 'import'),
+      ...under(
+        'POST /v1/',
+        'ordered/:key/cancel',
+        'cuts',
+        'compact',
+        'repair',
+        'leave',
+        'recover',
+        'import'
+      ),
       'GET /v1/sends/traffic',
       ...under('POST /v1/sends', '', '/failed/resend', '/failed/discard'),
       ...under('POST /v1/classes/:class/', 'try-upgrade', 'rollback', 'pause', 'resume', 'hold'),
       ...under('POST /v1/releases', '', '/missing', '/pieces', '/rollback'),
       ...under('POST /v1/tracker/', 'settings', 'lists/:list', 'keys'),
       ...under('PUT /v1/', 'classes/:class', 'tracker/lists/:list', 'tracker/object'),
-      ...under('DELETE /v1/', 'classes/:class', 'tracker/keys/:passkey', 'tracker/object', 'set-aside')
+      ...under(
+        'DELETE /v1/',
+        'classes/:class',
+        'tracker/keys/:passkey',
+        'tracker/object',
+        'set-aside'
+      )
     ]
   ]
 ]
@@ -187,7 +208,9 @@ const overSocket: Transport = async (url, { token, jwt, ...message }) => {
   const { socket, send, ask } = await opened(url)
   try {
     if (token !== 'none') send({ token })
-    return JSON.stringify(await ask({ id: 1, ...message, ...(jwt && { headers: { 'halley-jwt': jwt } }) }))
+    return JSON.stringify(
+      await ask({ id: 1, ...message, ...(jwt && { headers: { 'halley-jwt': jwt } }) })
+    )
   } finally {
     socket.terminate()
   }
@@ -210,30 +233,35 @@ test('routes', async (t) => {
   const { gateway } = await served(t, {}, { tokens })
   const { url } = gateway
 
-  await t.test('each admits the tokens of its row, and no others, however it is spelt', async () => {
-    for (const route of ALL_ROUTES)
-      for (const token of HOLDERS) {
-        // The routes refuse this parameter after the admission, so none of them acts.
-        const asked = { token, method: route.method, path: `${pathOf(route)}?unknown` }
-        const [what, isAllowed] = [JSON.stringify(asked), holdersOf(route).includes(token)]
-        assert.equal(REFUSED.test(await overHttp(url, asked)), !isAllowed, what)
-        if (isAllowed) {
-          assert.doesNotMatch(await overSocket(url, asked), REFUSED, what)
-          continue
+  await t.test(
+    'each admits the tokens of its row, and no others, however it is spelt',
+    async () => {
+      for (const route of ALL_ROUTES)
+        for (const token of HOLDERS) {
+          // The routes refuse this parameter after the admission, so none of them acts.
+          const asked = { token, method: route.method, path: `${pathOf(route)}?unknown` }
+          const [what, isAllowed] = [JSON.stringify(asked), holdersOf(route).includes(token)]
+          assert.equal(REFUSED.test(await overHttp(url, asked)), !isAllowed, what)
+          if (isAllowed) {
+            assert.doesNotMatch(await overSocket(url, asked), REFUSED, what)
+            continue
+          }
+          const encoded = { ...asked, path: asked.path.replace('v1', '%761').replace('/x', '/%78') }
+          for (const ask of [overHttp, overSocket])
+            for (const one of [asked, encoded]) assert.match(await ask(url, one), UNSERVED, what)
+          if (route.method !== 'GET' || route.about.isEndless) continue
+          const { status } = await askHttp(url, 'HEAD', asked.path, { headers: bearer(token) })
+          assert.ok(status === 401 || status === 403, `HEAD ${what}`)
         }
-        const encoded = { ...asked, path: asked.path.replace('v1', '%761').replace('/x', '/%78') }
-        for (const ask of [overHttp, overSocket])
-          for (const one of [asked, encoded]) assert.match(await ask(url, one), UNSERVED, what)
-        if (route.method !== 'GET' || route.about.isEndless) continue
-        const { status } = await askHttp(url, 'HEAD', asked.path, { headers: bearer(token) })
-        assert.ok(status === 401 || status === 403, `HEAD ${what}`)
-      }
-  })
+    }
+  )
 
   await t.test('only an operator acts as a user, or touches the keys of the trackers', async () => {
     for (const route of ALL_ROUTES) {
       const paths = [
-        ...(route.about.query?.user ? under(pathOf(route), '?user=ann&unknown', '?unknown&%75ser') : []),
+        ...(route.about.query?.user
+          ? under(pathOf(route), '?user=ann&unknown', '?unknown&%75ser')
+          : []),
         ...['halley:tracker%2Fkeys', '%68alley%3atracker%2fkeys'].flatMap((key) =>
           route.path.includes('/:key') ? `${route.path.replace(':key', key)}?unknown` : []
         )
@@ -241,8 +269,13 @@ test('routes', async (t) => {
       for (const path of paths)
         for (const token of holdersOf(route)) {
           const asked = { token, method: route.method, path }
-          assert.equal(REFUSED.test(await overHttp(url, asked)), token !== 'operate', JSON.stringify(asked))
-          if (token !== 'operate') assert.match(await overSocket(url, asked), UNSERVED, JSON.stringify(asked))
+          assert.equal(
+            REFUSED.test(await overHttp(url, asked)),
+            token !== 'operate',
+            JSON.stringify(asked)
+          )
+          if (token !== 'operate')
+            assert.match(await overSocket(url, asked), UNSERVED, JSON.stringify(asked))
         }
     }
   })
@@ -250,11 +283,22 @@ test('routes', async (t) => {
   await t.test('the fast path goes by the right that a token has now', async (t) => {
     const agent = new Agent({ keepAlive: true, maxSockets: 1 })
     t.after(() => agent.destroy())
-    const rights = { monitor: 'monitor', read: 'read', owned: 'owned', call: 'call:x', other: 'call:y' }
+    const rights = {
+      monitor: 'monitor',
+      read: 'read',
+      owned: 'owned',
+      call: 'call:x',
+      other: 'call:y'
+    }
     for (const route of nonEmpty(ALL_ROUTES.filter(({ about }) => about.isFast)))
       for (const [holder, right] of Object.entries(rights)) {
         const { method } = route
-        const asked = { token: 'lowered', method, path: pathOf(route), ...(method !== 'GET' && { body: {} }) }
+        const asked = {
+          token: 'lowered',
+          method,
+          path: pathOf(route),
+          ...(method !== 'GET' && { body: {} })
+        }
         const isRefused = async (given: string) => {
           await writeFile(tokens, `${TOKENS}${given} lowered`).then(gateway.reload)
           return REFUSED.test(await overHttp(url, asked, agent))
@@ -273,7 +317,8 @@ test('the public address serves no route of monitors and operators', async (t) =
   const { url } = (await served(t, {}, options)).gateway
   for (const route of ALL_ROUTES) {
     const holders = holdersOf(route)
-    const isAdmins = !holders.includes('none') && (holders.includes('monitor') || !holders.includes('write'))
+    const isAdmins =
+      !holders.includes('none') && (holders.includes('monitor') || !holders.includes('write'))
     const asked = { token: 'operate', method: route.method, path: `${pathOf(route)}?unknown` }
     assert.equal(/ADMIN_ONLY/.test(await overHttp(url, asked)), isAdmins, asked.path)
     if (isAdmins) assert.match(await overSocket(url, asked), /ADMIN_ONLY|ROUTE_UNKNOWN/, asked.path)
@@ -311,7 +356,16 @@ const RUN_METHODS = {
 
 /** What only the node, another instance or the class itself may run. */
 const HOOKS = [
-  ...['http.onRequest', 'onRequest', 'onJoin', '#onJoin', 'onLeave', '#onLeave', 'deposit', 'hidden'],
+  ...[
+    'http.onRequest',
+    'onRequest',
+    'onJoin',
+    '#onJoin',
+    'onLeave',
+    '#onLeave',
+    'deposit',
+    'hidden'
+  ],
   ...['onGet', 'onPut', 'onUpdate', 'onUpgrade', 'onDelete', 'onTimer', 'onMessage', 'onAnswer'],
   ...['startAs', 'startFor', 'subscribe', 'ended', 'constructor', '__proto__']
 ]
@@ -323,7 +377,12 @@ test('generated methods', async (t) => {
   t.after(() => provider[Symbol.asyncDispose]())
   const tokens = await fileOf(t, TOKENS)
   const node = await createNode({ listen: [], n: 1, workers: 1, ...provider.options })
-  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0, tokens, onNotice: () => {} })
+  const gateway = await startGateway(node, {
+    host: '127.0.0.1',
+    port: 0,
+    tokens,
+    onNotice: () => {}
+  })
   t.after(() => gateway.stop().then(() => node.stop()))
   const { url } = gateway
   const pay = await node.classes.deploy('pay', { code: await codeWithPackages(PAY) })
@@ -354,7 +413,12 @@ test('generated methods', async (t) => {
         for (const [method, holders] of Object.entries(row))
           for (const token of HOLDERS)
             for (const jwt of [undefined, ann]) {
-              const answer = await ask(url, { token, jwt, method, path: `/v1/classes/pay/one/${name}` })
+              const answer = await ask(url, {
+                token,
+                jwt,
+                method,
+                path: `/v1/classes/pay/one/${name}`
+              })
               assert.equal(
                 REFUSED.test(answer),
                 !holders.includes(token),
@@ -367,25 +431,32 @@ test('generated methods', async (t) => {
       assert.match(await watch('read', '/v1/classes/site/a/journal'), /an ordinary method/)
     })
 
-    await t.test(`a user whom the workflow refuses is refused on both paths, ${ask.name}`, async () => {
-      const rows = [
-        ['POST', 'classes/pay/kept/start', ['card']],
-        ['POST', 'classes/pay/kept/signal', ['go']],
-        ['POST', 'classes/pay/kept/cancel'],
-        ['POST', 'classes/pay/kept/status'],
-        ['GET', 'classes/pay/kept/status'],
-        ['POST', 'workflows/pay/kept', ['card']],
-        ['POST', 'workflows/pay/kept/signals/go', 1],
-        ['POST', 'workflows/pay/kept/cancel', {}],
-        ['GET', 'workflows/pay/kept'],
-        ['GET', 'workflows/pay/kept/watch']
-      ] as const
-      for (const [method, path, body] of rows)
-        for (const token of ['call', 'write']) {
-          const answer = await ask(url, { token, jwt: bo, method, path: `/v1/${path}`, body })
-          assert.match(answer, ask === overSocket ? /RUN_FORBIDDEN|ROUTE_UNKNOWN/ : /RUN_FORBIDDEN/, path)
-        }
-    })
+    await t.test(
+      `a user whom the workflow refuses is refused on both paths, ${ask.name}`,
+      async () => {
+        const rows = [
+          ['POST', 'classes/pay/kept/start', ['card']],
+          ['POST', 'classes/pay/kept/signal', ['go']],
+          ['POST', 'classes/pay/kept/cancel'],
+          ['POST', 'classes/pay/kept/status'],
+          ['GET', 'classes/pay/kept/status'],
+          ['POST', 'workflows/pay/kept', ['card']],
+          ['POST', 'workflows/pay/kept/signals/go', 1],
+          ['POST', 'workflows/pay/kept/cancel', {}],
+          ['GET', 'workflows/pay/kept'],
+          ['GET', 'workflows/pay/kept/watch']
+        ] as const
+        for (const [method, path, body] of rows)
+          for (const token of ['call', 'write']) {
+            const answer = await ask(url, { token, jwt: bo, method, path: `/v1/${path}`, body })
+            assert.match(
+              answer,
+              ask === overSocket ? /RUN_FORBIDDEN|ROUTE_UNKNOWN/ : /RUN_FORBIDDEN/,
+              path
+            )
+          }
+      }
+    )
 
     await t.test(`no client calls a hook or an internal method, ${ask.name}`, async () => {
       const query = `?args=${encodeURIComponent(JSON.stringify(FORGED))}`
@@ -398,12 +469,17 @@ test('generated methods', async (t) => {
               /METHOD_UNKNOWN/,
               path
             )
-            assert.match(await ask(url, { token, method: 'GET', path: path + query }), /METHOD_UNKNOWN/, path)
+            assert.match(
+              await ask(url, { token, method: 'GET', path: path + query }),
+              /METHOD_UNKNOWN/,
+              path
+            )
           }
     })
 
     await t.test(`query functions and methods stay apart, ${ask.name}`, async () => {
-      const post = (token: string, path: string) => ask(url, { token, method: 'POST', path: `/v1/${path}` })
+      const post = (token: string, path: string) =>
+        ask(url, { token, method: 'POST', path: `/v1/${path}` })
       assert.match(await post('read', 'queries/site/total'), /"value":0/)
       for (const path of ['queries/site/journal', 'queries/pay/journal', 'classes/site/a/total'])
         assert.match(await post('call', path), /METHOD_UNKNOWN/, path)
@@ -418,10 +494,15 @@ test('generated methods', async (t) => {
       for (const space of ['objects', 'ordered'])
         for (const key of ['pay/kept', ...own]) {
           const get = (rest: string) =>
-            ask(url, { token: 'read', method: 'GET', path: `/v1/${space}/${encodeURIComponent(key)}${rest}` })
+            ask(url, {
+              token: 'read',
+              method: 'GET',
+              path: `/v1/${space}/${encodeURIComponent(key)}${rest}`
+            })
           for (const rest of ['', '/source', payload, `/watch${payload}`])
             assert.match(await get(rest), /"error"|"code"|"found":false/, key + rest)
-          for (const rest of ['/inspect', '/logs']) assert.doesNotMatch(await get(rest), /card-4242/)
+          for (const rest of ['/inspect', '/logs'])
+            assert.doesNotMatch(await get(rest), /card-4242/)
         }
   })
 
@@ -439,7 +520,11 @@ test('generated methods', async (t) => {
       answerTo({ id: 2, method: 'POST', path: `/v1/classes/site/a/${name}`, headers, body })
     assert.equal((await call('journal', [])).value, 'an ordinary method')
     for (const name of HOOKS)
-      assert.equal((await call(encodeURIComponent(name), FORGED)).error?.code, 'METHOD_UNKNOWN', name)
+      assert.equal(
+        (await call(encodeURIComponent(name), FORGED)).error?.code,
+        'METHOD_UNKNOWN',
+        name
+      )
     send({ to: 1, body: { emit: { method: 'http.onRequest', args: FORGED } } })
     const [left] = (await answerTo({ to: 1, body: { leave: true } })).updates
     assert.deepEqual([left.reason, left.error?.code], ['refused', 'METHOD_UNKNOWN'])
@@ -474,7 +559,10 @@ test('generated methods', async (t) => {
     )
     // Whatever else they had been sent would arrive before this answer.
     for (const { ask } of [visitor, reader])
-      assert.doesNotMatch(JSON.stringify(await ask({ id: 2, path: '/v1/workflows/pay/kept' })), /secret/)
+      assert.doesNotMatch(
+        JSON.stringify(await ask({ id: 2, path: '/v1/workflows/pay/kept' })),
+        /secret/
+      )
   })
 
   await t.test('a watch of a run shows nothing more once its token is lowered', async (t) => {
@@ -483,7 +571,8 @@ test('generated methods', async (t) => {
       ['call:pay', '/v1/classes/pay/kept/journal'],
       ['call:pay', '/v1/workflows/pay/kept/watch']
     ]) {
-      const grant = (given = 'write') => writeFile(tokens, `${TOKENS}${given} lowered`).then(gateway.reload)
+      const grant = (given = 'write') =>
+        writeFile(tokens, `${TOKENS}${given} lowered`).then(gateway.reload)
       await grant()
       const { ask, next } = await connect(t, 'lowered')
       assert.equal((await ask({ id: 1, path })).status, 200)

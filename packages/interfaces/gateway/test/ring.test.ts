@@ -30,7 +30,16 @@ const RING: RingView = {
       first: 2_596,
       homes: 4_096
     },
-    { id: 'nodeC', status: 'left', weight: 1, addresses: [], self: false, up: true, first: 0, homes: 0 }
+    {
+      id: 'nodeC',
+      status: 'left',
+      weight: 1,
+      addresses: [],
+      self: false,
+      up: true,
+      first: 0,
+      homes: 0
+    }
   ]
 }
 
@@ -59,7 +68,10 @@ test('a request to leave is answered at once, and the ring shows the progress', 
 test('the removal of another member is answered once it is durable', async (t) => {
   const { node, ask } = await served(t)
   node.ringing = () => RING
-  const { status, json } = await ask('POST', '/v1/leave', { headers: JSON_BODY, body: '{"member": "nodeB"}' })
+  const { status, json } = await ask('POST', '/v1/leave', {
+    headers: JSON_BODY,
+    body: '{"member": "nodeB"}'
+  })
   assert.equal(status, 200)
   assert.deepEqual(json, { member: 'nodeB' })
   assert.deepEqual(node.last, { op: 'leave', member: 'nodeB' })
@@ -87,7 +99,8 @@ test('a node does not leave without a valid JSON body', async (t) => {
   node.ringing = () => RING
   assert.equal((await ask('POST', '/v1/leave')).status, 400)
   assert.equal(
-    (await ask('POST', '/v1/leave', { headers: { 'content-type': 'text/plain' }, body: '{}' })).status,
+    (await ask('POST', '/v1/leave', { headers: { 'content-type': 'text/plain' }, body: '{}' }))
+      .status,
     415
   )
   for (const body of ['[]', '{"member": 5}', '{"node": "x"}', '{'])

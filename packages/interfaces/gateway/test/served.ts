@@ -81,23 +81,27 @@ export function ask(
 ): Promise<Got> {
   const { hostname, port } = new URL(url)
   return new Promise((resolve, reject) => {
-    const asking = request({ hostname, port, method, path, headers, agent: agent ?? false }, (response) => {
-      let text = ''
-      response.setEncoding('utf8')
-      response.on('data', (part: string) => {
-        text += part
-      })
-      response.on('error', reject)
-      response.on('end', () => {
-        const json = response.headers['content-type']?.startsWith('application/json') && text !== ''
-        resolve({
-          status: response.statusCode ?? 0,
-          headers: response.headers,
-          text,
-          json: json ? JSON.parse(text) : undefined
+    const asking = request(
+      { hostname, port, method, path, headers, agent: agent ?? false },
+      (response) => {
+        let text = ''
+        response.setEncoding('utf8')
+        response.on('data', (part: string) => {
+          text += part
         })
-      })
-    })
+        response.on('error', reject)
+        response.on('end', () => {
+          const json =
+            response.headers['content-type']?.startsWith('application/json') && text !== ''
+          resolve({
+            status: response.statusCode ?? 0,
+            headers: response.headers,
+            text,
+            json: json ? JSON.parse(text) : undefined
+          })
+        })
+      }
+    )
     asking.on('error', reject)
     asking.end(body)
   })

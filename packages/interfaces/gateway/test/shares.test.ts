@@ -91,7 +91,10 @@ for (const [what, hog] of Object.entries(HOGS)) {
     await until(() => notices.length > 0)
     assert.match(notices.join(), /^closed a connection from 192\.0\.2\.1: .* share of the memory/)
     const body = { value: 'x'.repeat(100_000) }
-    assert.equal((await other.ask({ id: 1, method: 'PUT', path: '/v1/objects/k', body })).status, 200)
+    assert.equal(
+      (await other.ask({ id: 1, method: 'PUT', path: '/v1/objects/k', body })).status,
+      200
+    )
     const sent = { headers: { ...JSON_BODY, ...from('192.0.2.2') }, body: JSON.stringify(body) }
     assert.equal((await ask('PUT', '/v1/objects/k', sent)).status, 200)
     assert.deepEqual(faults, [])
@@ -106,7 +109,10 @@ test('memory is given back, so a client that reads its answers may move any amou
   const { ask } = await opened(gateway.url)
   const path = '/v1/objects/k'
   for (let round = 0; round < 30; round++) {
-    for (const sent of [{}, { method: 'PUT', headers: JSON_BODY, body: JSON.stringify({ value }) }]) {
+    for (const sent of [
+      {},
+      { method: 'PUT', headers: JSON_BODY, body: JSON.stringify({ value }) }
+    ]) {
       const reply = await fetch(gateway.url + path, sent)
       assert.equal(reply.status, 200, await reply.text())
     }

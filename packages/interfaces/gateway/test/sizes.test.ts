@@ -33,7 +33,11 @@ test('every route refuses a body by its own limits, over HTTP and WebSockets', a
       // It is not even JSON, so parsing it would give another error.
       const body = listOf(values + 1).slice(0, -1)
       const sized = { ...JSON_BODY, 'content-length': String(body.length) }
-      refusals.push([(await ask(method, path, { headers: sized, body })).json, 'VALUE_TOO_LARGE', values])
+      refusals.push([
+        (await ask(method, path, { headers: sized, body })).json,
+        'VALUE_TOO_LARGE',
+        values
+      ])
     }
     if (route.about.isOnSockets) {
       const send = async (body: string) => {
@@ -107,7 +111,9 @@ test('the outline of any JSON agrees with the parser, and a message keeps its bo
   const text = () => prng.pick(['', 'body', '"body":', '\\', '\\"', '[{,', '}]', 'é\n'])
   const some = <T>(make: () => T): T[] => Array.from({ length: prng.pick([0, 1, 2, 3]) }, make)
   const draw = (depth: number): unknown => {
-    const kind = prng.pick(depth === 0 ? ['text', 'other'] : ['text', 'other', 'list', 'list', 'object'])
+    const kind = prng.pick(
+      depth === 0 ? ['text', 'other'] : ['text', 'other', 'list', 'list', 'object']
+    )
     if (kind === 'list') return some(() => draw(depth - 1))
     if (kind === 'object') return Object.fromEntries(some(() => [text(), draw(depth - 1)]))
     return kind === 'text' ? text() : prng.pick([null, true, -1.5])
@@ -149,7 +155,13 @@ test('a route for large bodies refuses what cannot be valid before it parses it'
   ]) {
     const route = routes.find((one) => one.method === method && one.path === path) as Route
     const body = { type: 'json', text: `{"${name}":${objects}` }
-    const call = { about: route.about, query: '', headers: {}, params: ['deny'], body } as unknown as Call
+    const call = {
+      about: route.about,
+      query: '',
+      headers: {},
+      params: ['deny'],
+      body
+    } as unknown as Call
     await assert.rejects(async () => route.answer(call), { code }, `${method} ${path}`)
   }
 })

@@ -117,7 +117,9 @@ test('server-sent events go on while a long one is read slowly, and end when not
   // Far more than the kernel buffers.
   store(serving, 'x'.repeat(100 * MB))
   t.mock.timers.enable({ apis: ['setTimeout'] })
-  const [response] = (await once(get(`${gateway.url}/v1/objects/k/watch`), 'response')) as [IncomingMessage]
+  const [response] = (await once(get(`${gateway.url}/v1/objects/k/watch`), 'response')) as [
+    IncomingMessage
+  ]
   try {
     const chunks = response.on('error', () => {})[Symbol.asyncIterator]()
     for (let round = 0; round < 3; round++) {

@@ -39,7 +39,12 @@ test('only requests for objects are carried', async (t) => {
 test('an address that is not for operators deploys nothing', async (t) => {
   const admin = { host: '127.0.0.1', port: 0 }
   const { gateway, node } = await served(t, {}, { admin })
-  const message = { id: 1, method: 'POST', path: '/v1/objects/k/code', body: { code: 'export default {}' } }
+  const message = {
+    id: 1,
+    method: 'POST',
+    path: '/v1/objects/k/code',
+    body: { code: 'export default {}' }
+  }
   const refused = await (await opened(gateway.url)).ask(message)
   assert.deepEqual([refused.status, refused.body.error.code, node.asked], [403, 'ADMIN_ONLY', []])
   assert.equal((await (await opened(gateway.adminUrl as string)).ask(message)).status, 200)
@@ -54,7 +59,9 @@ test('what would be lost in a message is an error', async (t) => {
     ['{"if-macth":"x"}', '1', 'REQUEST_INVALID'],
     ['{"if-match":7}', '1', 'REQUEST_INVALID']
   ]) {
-    send(`{"id":3,"method":"PUT","path":"/v1/objects/k","headers":${headers},"body":{"value":${value}}}`)
+    send(
+      `{"id":3,"method":"PUT","path":"/v1/objects/k","headers":${headers},"body":{"value":${value}}}`
+    )
     const { id, status, body } = await next()
     assert.deepEqual([id, status, body.error.code], [3, 400, code])
   }
@@ -137,8 +144,14 @@ test('each request needs the right of its route', async (t) => {
   const { gateway } = await served(t, {}, { tokens, onNotice: () => {} })
   const { ask, send } = await opened(gateway.url)
   const codeOf = async (method: string) =>
-    (await ask({ id: 1, method, path: '/v1/objects/k', ...(method === 'PUT' && { body: { value: 1 } }) }))
-      .body.error?.code
+    (
+      await ask({
+        id: 1,
+        method,
+        path: '/v1/objects/k',
+        ...(method === 'PUT' && { body: { value: 1 } })
+      })
+    ).body.error?.code
   assert.equal(await codeOf('GET'), 'TOKEN_INVALID')
   send({ token: 'cccc' })
   assert.equal(await codeOf('GET'), 'TOKEN_INVALID')

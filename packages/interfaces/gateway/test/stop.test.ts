@@ -17,7 +17,10 @@ function servedPatiently(t: TestContext): Promise<Served> {
 
 async function stop(gateway: Gateway): Promise<void> {
   let hasStopped = false
-  await Promise.all([gateway.stop().then(() => (hasStopped = true)), until(() => hasStopped, 'the stop')])
+  await Promise.all([
+    gateway.stop().then(() => (hasStopped = true)),
+    until(() => hasStopped, 'the stop')
+  ])
 }
 
 test('a stop lets open requests finish and then closes their connections', async (t) => {
@@ -94,8 +97,11 @@ test('listening on a used port or a foreign address fails with a code and the ad
     code: 'PORT_IN_USE',
     details: { address: `127.0.0.1:${port}` }
   })
-  await assert.rejects(startGateway(new FakeNode(), { host: '192.0.2.1', port: 0, insecure: true }), {
-    code: 'LISTEN_FAILED',
-    details: { address: '192.0.2.1:0' }
-  })
+  await assert.rejects(
+    startGateway(new FakeNode(), { host: '192.0.2.1', port: 0, insecure: true }),
+    {
+      code: 'LISTEN_FAILED',
+      details: { address: '192.0.2.1:0' }
+    }
+  )
 })

@@ -44,7 +44,10 @@ test('a connection has a few seconds to show its token, whatever else it does', 
 test('a request without a token gets one answer, and cannot keep its connection', async (t) => {
   const { raw } = await guarded(t)
   const answers = await raw('GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n'.repeat(3))
-  assert.deepEqual(answers.match(/HTTP\/1\.1 \d+|connection: \w+/gi), ['HTTP/1.1 200', 'connection: close'])
+  assert.deepEqual(answers.match(/HTTP\/1\.1 \d+|connection: \w+/gi), [
+    'HTTP/1.1 200',
+    'connection: close'
+  ])
 })
 
 test('a WebSocket may send large messages only after its token', async (t) => {
@@ -54,7 +57,12 @@ test('a WebSocket may send large messages only after its token', async (t) => {
   assert.deepEqual(await stranger.closed, [1008, 'TOKEN_INVALID'])
   const { send, ask } = await opened(gateway.url)
   send({ token: 'known' })
-  const put = { id: 1, method: 'PUT', path: '/v1/objects/k', body: { value: 'x'.repeat(1_000_000) } }
+  const put = {
+    id: 1,
+    method: 'PUT',
+    path: '/v1/objects/k',
+    body: { value: 'x'.repeat(1_000_000) }
+  }
   assert.equal((await ask(put)).status, 200)
 })
 
@@ -62,7 +70,9 @@ test('unfinished headers share a small reserve, and a long URL with a token is s
   const { gateway, ask, connections } = await guarded(t)
   const url = `/v1/objects/k?payload=%22${'%61'.repeat(60_000)}%22`
   const fitting = Math.ceil(strangersReserveBytes / (url.length - strangerBytes))
-  const strangers = await Promise.all(Array.from({ length: 2 * fitting }, () => connected(gateway.url)))
+  const strangers = await Promise.all(
+    Array.from({ length: 2 * fitting }, () => connected(gateway.url))
+  )
   for (const { socket } of strangers) socket.write(`GET ${url}`)
   await until(async () => (await connections()) <= fitting)
   t.mock.timers.tick(strangerMs)
@@ -74,7 +84,8 @@ test('strangers do not take the connections of clients with a token', async (t) 
   const { gateway, ask } = await guarded(t, { connections: 1 })
   const nowMs = performance.now()
   t.mock.method(performance, 'now', () => nowMs)
-  for (let count = 0; count < 3; count++) await Promise.all([connected(gateway.url), opened(gateway.url)])
+  for (let count = 0; count < 3; count++)
+    await Promise.all([connected(gateway.url), opened(gateway.url)])
   const first = await opened(gateway.url)
   assert.equal((await first.ask({ token: 'known', id: 1, path: '/v1/objects/k' })).status, 200)
   const second = await opened(gateway.url)
@@ -86,7 +97,8 @@ test('strangers do not take the connections of clients with a token', async (t) 
 test('a request without a token is read only up to the size of the largest body', async (t) => {
   const { gateway } = await guarded(t)
   const part = Buffer.alloc(65_536)
-  const head = (line: string) => `${line} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9999999999\r\n\r\n`
+  const head = (line: string) =>
+    `${line} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9999999999\r\n\r\n`
   for (const start of [head('PUT /v1/objects/k'), head('GET /healthz'), 'not HTTP\r\n\r\n']) {
     const { socket } = await connected(gateway.url)
     socket.write(start)

@@ -15,7 +15,10 @@ import { FakeNode } from './fake-node.ts'
 import { bearer, connected, fileOf, served } from './served.ts'
 
 async function nameAt(url: string, cert: string): Promise<string | undefined> {
-  const [response] = await once(get(`${url}/healthz`, { ca: readFileSync(cert), agent: false }), 'response')
+  const [response] = await once(
+    get(`${url}/healthz`, { ca: readFileSync(cert), agent: false }),
+    'response'
+  )
   assert.equal(response.resume().statusCode, 200)
   return (response.socket as TLSSocket).getPeerCertificate().subject.CN as string
 }
@@ -44,7 +47,9 @@ test('a gateway with a certificate serves HTTPS, and takes a renewed one', { ski
   assert.equal(await nameAt(gateway.adminUrl!, cert), 'second')
 })
 
-test('a certificate without its key is refused, and both may be in one file', { skip }, async (t) => {
+test('a certificate without its key is refused, and both may be in one file', {
+  skip
+}, async (t) => {
   const { cert, key } = certify(t)
   const at = { host: '127.0.0.1', port: 0 }
   await assert.rejects(startGateway(new FakeNode(), { ...at, tls: { cert, key: cert } }), {
@@ -62,7 +67,9 @@ async function answerOf(url: string, headers = {}) {
   return (await once(get(url, { rejectUnauthorized: false, agent: false, headers }), 'response'))[0]
 }
 
-test('a key of another algorithm is refused, at the start and at a renewal', { skip }, async (t) => {
+test('a key of another algorithm is refused, at the start and at a renewal', {
+  skip
+}, async (t) => {
   const { cert, key, make } = certify(t)
   const { gateway, notices } = await served(t, {}, { tls: { cert, key } })
   const [trusted, before] = [await fileOf(t, readFileSync(cert)), readFileSync(key)]
@@ -81,7 +88,10 @@ test('an encrypted key is refused with advice', { skip }, async (t) => {
   const { cert, key } = certify(t)
   const plain = createPrivateKey(readFileSync(key))
   for (const type of ['pkcs8', 'sec1'] as const) {
-    writeFileSync(key, plain.export({ type, format: 'pem', cipher: 'aes-256-cbc', passphrase: 'hidden' }))
+    writeFileSync(
+      key,
+      plain.export({ type, format: 'pem', cipher: 'aes-256-cbc', passphrase: 'hidden' })
+    )
     await assert.rejects(startGateway(new FakeNode(), { ...AT, tls: { cert, key } }), {
       code: 'CERTIFICATE_INVALID',
       message: /encrypted with a passphrase; decrypt it with/
@@ -89,11 +99,14 @@ test('an encrypted key is refused with advice', { skip }, async (t) => {
   }
 })
 
-test('the expiry of a certificate is a metric, and a warning until it is renewed', { skip }, async (t) => {
+test('the expiry of a certificate is a metric, and a warning until it is renewed', {
+  skip
+}, async (t) => {
   const { cert, key, make } = certify(t)
   make('first', EC, 2)
   const { gateway, notices } = await served(t, {}, { tls: { cert, key } })
-  const warnings = async () => String(Object(await json(await answerOf(`${gateway.url}/v1/status`))).warnings)
+  const warnings = async () =>
+    String(Object(await json(await answerOf(`${gateway.url}/v1/status`))).warnings)
   const seconds = new X509Certificate(readFileSync(cert)).validToDate.getTime() / 1_000
   const metrics = await text(await answerOf(`${gateway.url}/metrics`))
   assert.ok(metrics.includes(`\nhalley_tls_certificate_expiry_timestamp_seconds ${seconds}\n`))
@@ -110,7 +123,9 @@ test('the expiry of a certificate is a metric, and a warning until it is renewed
   assert.equal(await warnings(), '')
 })
 
-test('the time to show a token includes the handshake, and a failed one is counted', { skip }, async (t) => {
+test('the time to show a token includes the handshake, and a failed one is counted', {
+  skip
+}, async (t) => {
   t.mock.timers.enable({ apis: ['setInterval'] })
   const { cert, key } = certify(t)
   const { gateway, notices } = await served(
@@ -124,7 +139,11 @@ test('the time to show a token includes the handshake, and a failed one is count
   await until(() => notices.length > 0)
   assert.match(notices.join(), /ended with an error: "http request"/)
   shaking.socket.write('\x16\x03\x01\x02\x00\x01')
-  const silent = connect({ ...AT, port: Number(new URL(gateway.url).port), rejectUnauthorized: false })
+  const silent = connect({
+    ...AT,
+    port: Number(new URL(gateway.url).port),
+    rejectUnauthorized: false
+  })
   const closed = new Promise((resolve) => silent.on('error', resolve).on('close', resolve).resume())
   await once(silent, 'secureConnect')
   t.mock.timers.tick(GATEWAY_LIMITS.strangerMs)

@@ -27,8 +27,17 @@ test('each right allows its requests and those of the rights before it', async (
   const { node, ask } = await served(t, {}, { tokens })
   for (const [needed, method, path, body] of ROUTES) {
     const send = (headers: Record<string, string>) =>
-      ask(method, path, body === undefined ? { headers } : { headers: { ...headers, ...JSON_BODY }, body })
-    for (const headers of [{}, bearer('unknown'), bearer(''), { authorization: 'Basic cmVhZDpyZWFk' }]) {
+      ask(
+        method,
+        path,
+        body === undefined ? { headers } : { headers: { ...headers, ...JSON_BODY }, body }
+      )
+    for (const headers of [
+      {},
+      bearer('unknown'),
+      bearer(''),
+      { authorization: 'Basic cmVhZDpyZWFk' }
+    ]) {
       const before = node.asked.length
       const refused = await send(headers)
       assert.equal(refused.status, 401, `${method} ${path}`)
@@ -60,34 +69,57 @@ test('with tokens, clients may use any host name, and foreign pages are still re
     [{ host, ...bearer('secret'), origin: 'https://evil.example' }, 403],
     [{ host, ...bearer('secret'), 'sec-fetch-site': 'cross-site' }, 403]
   ] as const)
-    assert.equal((await ask('GET', '/v1/objects/k', { headers })).status, wanted, JSON.stringify(headers))
+    assert.equal(
+      (await ask('GET', '/v1/objects/k', { headers })).status,
+      wanted,
+      JSON.stringify(headers)
+    )
 })
 
 test('tokens are found however their file was saved', async (t) => {
   const text = '# ours\r\n\r\n  READ\t"first" # a comment\r\nwrite: second#2==\r\n'
-  for (const saved of [text, `\ufeff${text}`, text.replaceAll('\r\n', '\n'), text.replaceAll('\r\n', '\r')]) {
+  for (const saved of [
+    text,
+    `\ufeff${text}`,
+    text.replaceAll('\r\n', '\n'),
+    text.replaceAll('\r\n', '\r')
+  ]) {
     const { ask } = await served(t, {}, { tokens: await fileOf(t, saved) })
     assert.equal((await ask('GET', '/v1/objects/k', { headers: bearer('first') })).status, 200)
     assert.equal((await ask('DELETE', '/v1/objects/k', { headers: bearer('first') })).status, 403)
-    assert.equal((await ask('DELETE', '/v1/objects/k', { headers: bearer('second#2==') })).status, 200)
+    assert.equal(
+      (await ask('DELETE', '/v1/objects/k', { headers: bearer('second#2==') })).status,
+      200
+    )
     assert.equal((await ask('GET', '/v1/objects/k', { headers: bearer('ours') })).status, 401)
   }
 })
 
 test('a file with an unclear line is refused, without showing the line', () => {
-  for (const text of ['secret', 'secret read', 'admin secret', 'read secret more', 'read sécret', 'read ""'])
+  for (const text of [
+    'secret',
+    'secret read',
+    'admin secret',
+    'read secret more',
+    'read sécret',
+    'read ""'
+  ])
     assert.throws(
       () => parseTokens(`write other\n${text}`),
       ({ message }: Error) => message.startsWith('line 2 ') && !/secret|sécret/.test(message),
       text
     )
   assert.throws(() => parseTokens('read same\nwrite same'), /^Error: line 2 repeats a token$/)
-  for (const empty of ['', '\n# read secret\n']) assert.throws(() => parseTokens(empty), /it has no tokens/)
+  for (const empty of ['', '\n# read secret\n'])
+    assert.throws(() => parseTokens(empty), /it has no tokens/)
 })
 
 test('a gateway does not start without its tokens', async (t) => {
   for (const [tokens, why] of [
-    [join(await fileOf(t, ''), '..', 'absent'), /^cannot read .*absent: no such file or directory$/],
+    [
+      join(await fileOf(t, ''), '..', 'absent'),
+      /^cannot read .*absent: no such file or directory$/
+    ],
     [tmpdir(), /^cannot read /],
     [await fileOf(t, Buffer.from([0xff, 0x00, 0x80])), /: it is not UTF-8; save it as UTF-8$/],
     [await fileOf(t, 'read'), /^cannot use .*: line 1 is not a right/]
@@ -111,7 +143,10 @@ test('changed tokens are used at once, and unusable ones are logged', async (t) 
 
   await writeFile(tokens, 'newer')
   for (let times = 0; times < 3; times++) await gateway.reload()
-  assert.match(notices.splice(0).join('\n'), /^cannot use .*: line 1 .*; what was read before stays in use$/)
+  assert.match(
+    notices.splice(0).join('\n'),
+    /^cannot use .*: line 1 .*; what was read before stays in use$/
+  )
   await rm(tokens)
   for (let times = 0; times < 3; times++) await gateway.reload()
   assert.match(notices.splice(0).join('\n'), /^cannot read .*; what was read before stays in use$/)
@@ -160,7 +195,10 @@ test('a gateway without tokens beyond loopback says that it is open', async (t) 
   ] as const) {
     const { gateway } = await served(t, {}, options)
     const url = `http://127.0.0.1:${new URL(gateway.url).port}`
-    assert.equal((await ask(url, 'GET', '/v1/status', { headers: bearer('secret') })).json.http.open, isOpen)
+    assert.equal(
+      (await ask(url, 'GET', '/v1/status', { headers: bearer('secret') })).json.http.open,
+      isOpen
+    )
   }
 })
 
@@ -188,7 +226,10 @@ test('tokens without a required secret are a warning in the log, in status and i
 test('tokens from a pipe stay in use', { skip: process.platform === 'win32' }, async (t) => {
   const tokens = `${await fileOf(t, '')}.pipe`
   execFileSync('mkfifo', [tokens])
-  const [{ ask, gateway }] = await Promise.all([served(t, {}, { tokens }), writeFile(tokens, 'read piped')])
+  const [{ ask, gateway }] = await Promise.all([
+    served(t, {}, { tokens }),
+    writeFile(tokens, 'read piped')
+  ])
   for (const _ of [1, 2]) await gateway.reload()
   assert.equal((await ask('GET', '/v1/objects/k', { headers: bearer('piped') })).status, 200)
 })

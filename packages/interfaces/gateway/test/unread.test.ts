@@ -37,7 +37,8 @@ test('the database stops growing under a copy that is not read, and the copy is 
   try {
     // Each round overwrites 16 MiB. With the snapshot open, all of that would be added to the file.
     const sizeAfter = async (rounds: number): Promise<number> => {
-      for (let round = 0; round < rounds; round++) await writeAll(new Uint8Array(randomBytes(MiB / 2)))
+      for (let round = 0; round < rounds; round++)
+        await writeAll(new Uint8Array(randomBytes(MiB / 2)))
       return node.status().disk?.databaseBytes ?? Number.NaN
     }
     let size = await sizeAfter(0)

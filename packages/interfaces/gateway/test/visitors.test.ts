@@ -12,7 +12,11 @@ test('the classes of a token are read as people write them', () => {
     'CALL: seats, my-chat\t"t0ken" # page',
     'call:seats,my-chat: t0ken'
   ])
-    assert.deepEqual(parseTokens(line)('t0ken'), { right: 'call', classes: ['seats', 'my-chat'] }, line)
+    assert.deepEqual(
+      parseTokens(line)('t0ken'),
+      { right: 'call', classes: ['seats', 'my-chat'] },
+      line
+    )
   for (const line of [
     'call t0ken',
     'call: t0ken',
@@ -33,7 +37,9 @@ test('a visitor reaches only the methods of its classes, over HTTP and WebSocket
     (await ask(method, path, { headers: bearer(token) })).json?.error?.code,
     (await socket.ask({ token, id: 1, method, path })).body.error?.code
   ]
-  const routes = allRoutes(node, {} as Monitoring, t.signal).filter(({ about }) => about.right !== 'none')
+  const routes = allRoutes(node, {} as Monitoring, t.signal).filter(
+    ({ about }) => about.right !== 'none'
+  )
   const allowed: string[] = []
   for (const { method, path } of routes) {
     const at = path.replace(/:(class|key|workflow)/, 'seats').replaceAll(':', '')

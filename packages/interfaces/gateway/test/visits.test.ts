@@ -43,7 +43,9 @@ function visiting(t: TestContext, routes: readonly Route[], node = '') {
   ) => {
     const route = routes.find((one) => one.method === method) as Route
     const body =
-      text === undefined ? undefined : ({ type: 'json', text, values: outlineOf(text).values } as const)
+      text === undefined
+        ? undefined
+        : ({ type: 'json', text, values: outlineOf(text).values } as const)
     const fixed = {
       id: 'id',
       query: '',
@@ -81,22 +83,27 @@ test('at a node', async (t) => {
 
   await t.test('large wrong calls are soon refused, and all others are still served', async (t) => {
     const send = open(t)
-    const wrong = (address: string, more = {}) => send(address, 'POST', ['seats', 'a', 'isFree'], WRONG, more)
+    const wrong = (address: string, more = {}) =>
+      send(address, 'POST', ['seats', 'a', 'isFree'], WRONG, more)
     assert.deepEqual(await untilBusy(() => wrong(EVE)), ['ARGUMENTS_INVALID', 'BUSY'])
     assert.equal((await send(EVE, 'POST', ['seats', 'a', 'isFree'], '[1]')).status, 200)
     await assert.rejects(wrong(ANN), { code: 'ARGUMENTS_INVALID' })
     await assert.rejects(wrong(EVE, { isVisitor: () => false }), { code: 'ARGUMENTS_INVALID' })
   })
 
-  await t.test('a method that computes and then throws is charged, but only beside others', async (t) => {
-    const [send, connection] = [open(t), {}]
-    const fail = (count: number) => send(EVE, 'POST', ['seats', `${count}`, 'fail'], '[]', { connection })
-    assert.deepEqual(await untilBusy(fail), ['METHOD_THREW'])
-    await send(ANN, 'POST', ['seats', 'a', 'isFree'], '[1]')
-    assert.deepEqual((await untilBusy(fail)).at(-1), 'BUSY')
-    assert.equal((await send(EVE, 'POST', ['seats', 'a', 'isFree'], '[1]')).status, 200)
-    assert.equal((await send(ANN, 'POST', ['seats', 'a', 'search'])).status, 200)
-  })
+  await t.test(
+    'a method that computes and then throws is charged, but only beside others',
+    async (t) => {
+      const [send, connection] = [open(t), {}]
+      const fail = (count: number) =>
+        send(EVE, 'POST', ['seats', `${count}`, 'fail'], '[]', { connection })
+      assert.deepEqual(await untilBusy(fail), ['METHOD_THREW'])
+      await send(ANN, 'POST', ['seats', 'a', 'isFree'], '[1]')
+      assert.deepEqual((await untilBusy(fail)).at(-1), 'BUSY')
+      assert.equal((await send(EVE, 'POST', ['seats', 'a', 'isFree'], '[1]')).status, 200)
+      assert.equal((await send(ANN, 'POST', ['seats', 'a', 'search'])).status, 200)
+    }
+  )
 
   await t.test(
     'a watch that keeps running a slow method ends, although its result never changes',
@@ -133,7 +140,9 @@ test('at a node', async (t) => {
           return { status: 200 }
         }
       }
-      await send(address, 'POST', ['seats', address], undefined, { socket: { request: 1, rooms } as never })
+      await send(address, 'POST', ['seats', address], undefined, {
+        socket: { request: 1, rooms } as never
+      })
       return async (emits: number, isSlow: boolean) => {
         await using listener = node.room('seats', address)
         const told: unknown[] = []
@@ -177,19 +186,31 @@ test('a user who has signed in has a share of its own, and a JWT that was refuse
     return { status: 200 }
   }
   const send = visiting(t, [
-    { method: 'POST', path: '', about: { ...about, bodyLimit: { bytes: 1e6, values: 1e6 } }, answer }
+    {
+      method: 'POST',
+      path: '',
+      about: { ...about, bodyLimit: { bytes: 1e6, values: 1e6 } },
+      answer
+    }
   ])
   const call = (address: string, jwt: string, text = WRONG) =>
     send(address, 'POST', ['seats', 'a', 'book'], text, { headers: { 'halley-jwt': jwt } })
   for (const user of ['ann', 'eve']) await call(EVE, jwtOf(user, 'valid'), '[]')
   assert.deepEqual(await untilBusy(() => call(EVE, jwtOf('eve', 'valid'))), ['ok', 'BUSY'])
   await assert.rejects(call(ANN, jwtOf('eve', 'valid')), { code: 'BUSY' })
-  assert.deepEqual(await untilBusy(() => call(EVE, jwtOf('ann', 'forged'))), ['JWT_INVALID', 'BUSY'])
+  assert.deepEqual(await untilBusy(() => call(EVE, jwtOf('ann', 'forged'))), [
+    'JWT_INVALID',
+    'BUSY'
+  ])
   assert.equal((await call(EVE, jwtOf('ann', 'valid'))).status, 200)
 })
 
 test('a gateway refuses a visitor over HTTP and WebSockets, reads the socket again, and counts it', async (t) => {
-  const { gateway, ask } = await served(t, {}, { tokens: await fileOf(t, 'call:seats page\nmonitor eye') })
+  const { gateway, ask } = await served(
+    t,
+    {},
+    { tokens: await fileOf(t, 'call:seats page\nmonitor eye') }
+  )
   const [path, body] = ['/v1/classes/seats/a/book', Array(65_000).fill(0)]
   const post = () => ask('POST', path, { headers: bearer('page'), body: JSON.stringify(body) })
   let answer = await post()

@@ -53,7 +53,10 @@ describe('a watch over HTTP', () => {
     const { node, gateway } = await served(t)
     const fed = feed(GOT)
     node.watching = fed.changes
-    const { response, next } = await open(t, `${gateway.url}/v1/objects/k/watch?payload=%7B%22a%22%3A1%7D`)
+    const { response, next } = await open(
+      t,
+      `${gateway.url}/v1/objects/k/watch?payload=%7B%22a%22%3A1%7D`
+    )
     assert.equal(response.headers['content-type'], 'text/event-stream')
     assert.match(await next(), /^retry: \d{4}$/)
     assert.equal(
@@ -82,7 +85,9 @@ describe('a watch over HTTP', () => {
     const { node, gateway } = await served(t)
     const fed = feed(GOT)
     node.watching = fed.changes
-    const { next } = await open(t, `${gateway.url}/v1/objects/k/watch`, { 'last-event-id': 'ctx.1' })
+    const { next } = await open(t, `${gateway.url}/v1/objects/k/watch`, {
+      'last-event-id': 'ctx.1'
+    })
     assert.match(await next(), /^retry/)
     fed.push(ABSENT)
     assert.match(await next(), /^id: ctx\.2-0/)
@@ -98,7 +103,9 @@ describe('a watch over HTTP', () => {
     for (let times = 0; times < 2; times++) {
       const sign = next()
       // The timer is set in the turn of the event loop that follows the state.
-      while (!(await Promise.race([sign.then(() => true), new Promise((go) => setImmediate(go, false))])))
+      while (
+        !(await Promise.race([sign.then(() => true), new Promise((go) => setImmediate(go, false))]))
+      )
         t.mock.timers.tick(15_000)
       assert.equal(await sign, ':')
     }
@@ -113,7 +120,9 @@ describe('a watch over HTTP', () => {
       ['999999', '15000'],
       ['often', '15000']
     ] as const) {
-      const { response } = await open(t, `${gateway.url}/v1/objects/k/watch`, { 'halley-heartbeat': asked })
+      const { response } = await open(t, `${gateway.url}/v1/objects/k/watch`, {
+        'halley-heartbeat': asked
+      })
       assert.equal(response.headers['halley-heartbeat'], used)
     }
   })
@@ -143,7 +152,10 @@ describe('a watch over HTTP', () => {
       throw new HalleyError('BUSY', 'too many')
     }
     assert.equal((await ask('GET', '/v1/objects/k/watch')).status, 429)
-    assert.equal((await ask('GET', '/v1/objects/k/watch?payload=x')).json.error.code, 'JSON_INVALID')
+    assert.equal(
+      (await ask('GET', '/v1/objects/k/watch?payload=x')).json.error.code,
+      'JSON_INVALID'
+    )
     assert.equal((await ask('HEAD', '/v1/objects/k/watch')).status, 405)
   })
 })

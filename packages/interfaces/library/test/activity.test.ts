@@ -21,7 +21,10 @@ test('a request counts as activity, and upkeep does not', async (t) => {
     return wakes > before
   }
   assert.equal(wakesAt({ type: 'time.reached' }), false)
-  assert.equal(wakesAt({ type: 'message.received', from: node.id, message: { type: 'pong', id: 0 } }), false)
+  assert.equal(
+    wakesAt({ type: 'message.received', from: node.id, message: { type: 'pong', id: 0 } }),
+    false
+  )
   wakes = 0
   await node.put('k', { value: 1 })
   assert.ok(wakes > 0)

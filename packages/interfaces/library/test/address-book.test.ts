@@ -30,12 +30,15 @@ test('a book of an earlier version is read; what is no address is left out', asy
       [B, addresses.slice(2)]
     ])
   )
-  for (const damaged of ['', '{', '{}', 'null']) assert.equal(open(await written(damaged)).nodes.size, 0)
+  for (const damaged of ['', '{', '{}', 'null'])
+    assert.equal(open(await written(damaged)).nodes.size, 0)
 })
 
 test('an address that cannot be dialled is not remembered: earlier versions would not start with it', async (t) => {
   const data = temporaryFolder(t)
-  const bootstrap = ['/ip4/127.0.0.1/udp/1/p2p/12D3KooWNt2igwTVzA22BqGUJHpo9nMgD7LAAmbbaEuGRNXUSUcp']
+  const bootstrap = [
+    '/ip4/127.0.0.1/udp/1/p2p/12D3KooWNt2igwTVzA22BqGUJHpo9nMgD7LAAmbbaEuGRNXUSUcp'
+  ]
   await assert.rejects(createNode({ data, bootstrap }), { code: 'BAD_MULTIADDR' })
   const storage = await openLmdbStorage({ folder: data })
   t.after(() => storage.close())
@@ -80,7 +83,11 @@ test('the ports are remembered', async () => {
 
 test('a member of a ring whose folder has no ports takes that of its own record', () => {
   const member = { status: 'joined', stamp: 1, weight: 1 } as const
-  const members = [A, B].map((id, index) => ({ ...member, id, addresses: [`${at(4001 + index)}/p2p/${id}`] }))
+  const members = [A, B].map((id, index) => ({
+    ...member,
+    id,
+    addresses: [`${at(4001 + index)}/p2p/${id}`]
+  }))
   assert.deepEqual(portsInRing(B, { partitions: 64, members }), [4002])
   assert.deepEqual(portsInRing('new', { partitions: 64, members }), [])
   assert.deepEqual(portsInRing(A, undefined), [])

@@ -74,7 +74,9 @@ function checked(t: TestContext, watch?: (wake: () => void) => void) {
   const peers = t.mock.fn(() => ['b', 'c'].map((id) => ({ id, connected: true })))
   const [down, counters, events] = [new Set<string>(), new Counters(), [] as string[]]
   const copies = { objects: 0, short: [], unknown: 0 }
-  const health = new Health(new DiskHealth(undefined, new Timings()), ({ event }) => events.push(event))
+  const health = new Health(new DiskHealth(undefined, new Timings()), ({ event }) =>
+    events.push(event)
+  )
   const checks = t.mock.fn()
   const stop = health.begin({
     watch,

@@ -19,7 +19,10 @@ function inboxOf(t: TestContext) {
   })
   t.after(() => inbox.stop())
   const add = (id: number, bytes = 0) =>
-    inbox.add({ type: 'message.received', from: 'A', message: { type: 'read', id, key: 'k' } }, bytes)
+    inbox.add(
+      { type: 'message.received', from: 'A', message: { type: 'read', id, key: 'k' } },
+      bytes
+    )
   return { fed, add }
 }
 

@@ -76,7 +76,8 @@ test('all handlers together take no more than the share of a node; passive objec
   await client.put('passive', { value: 7 })
   for (let at = 0; at < 6; at++) await store(client, `burner ${at}`, BURNER)
   const burnt: string[] = []
-  for (let visit = 0; visit < 24; visit++) burnt.push(await codeOf(client.get(`burner ${visit % 6}`)))
+  for (let visit = 0; visit < 24; visit++)
+    burnt.push(await codeOf(client.get(`burner ${visit % 6}`)))
   assert.ok(burnt.includes('BUSY'), burnt.join())
   assert.equal((await client.get('passive')).value, 7)
   const refused = [0, 1, 2].reduce((sum, at) => sum + net.member(at).node.counts.busyHandlers, 0)
@@ -89,7 +90,8 @@ test('a flood of hostile objects takes no more of the workers, by their own cloc
   t.after(() => sandbox.close())
   const watched = new Proxy(sandbox, {
     get: (target, name) => {
-      if (name !== 'invoke') return Reflect.get(target, name).bind?.(target) ?? Reflect.get(target, name)
+      if (name !== 'invoke')
+        return Reflect.get(target, name).bind?.(target) ?? Reflect.get(target, name)
       return async (...asked: Parameters<Sandbox['invoke']>) => {
         const outcome = await target.invoke(...asked)
         taken += outcome.usage.microseconds

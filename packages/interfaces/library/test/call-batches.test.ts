@@ -56,7 +56,9 @@ describe('a batch of calls', () => {
   before(async () => {
     await nodes.start('a')
     for (const [name, members] of Object.entries({ ordered: ROWS, merging: MERGING })) {
-      const code = await classCode(`let seen = 0\nexport default class Sample { ${METHODS}\n${members} }`)
+      const code = await classCode(
+        `let seen = 0\nexport default class Sample { ${METHODS}\n${members} }`
+      )
       await nodes.at('a').classes.deploy(name, { code })
     }
   })
@@ -68,10 +70,12 @@ describe('a batch of calls', () => {
     await node.classes.call(name, id, 'add')
     // With a key, a call that a slow node sends again does not run twice, even if it changes nothing.
     const call = ([method, args, options]: Call, at: number) =>
-      node.classes.call(name, id, method, args, { ...options, idempotencyKey: `${name} ${id} ${at}` }).then(
-        ({ value, usage }) => ({ value, instructions: usage.instructions }),
-        ({ code, message }: HalleyError) => ({ code, message })
-      )
+      node.classes
+        .call(name, id, method, args, { ...options, idempotencyKey: `${name} ${id} ${at}` })
+        .then(
+          ({ value, usage }) => ({ value, instructions: usage.instructions }),
+          ({ code, message }: HalleyError) => ({ code, message })
+        )
     const results = []
     if (together) results.push(...(await Promise.all(calls.map(call))))
     else for (const [at, one] of calls.entries()) results.push(await call(one, at))
@@ -103,7 +107,10 @@ describe('a batch of calls', () => {
       Array.from({ length: 100 }, () => node.classes.call('ordered', 'busy', 'add'))
     )
     await assert.rejects(node.classes.call('ordered', 'busy', 'throws'), { code: 'METHOD_THREW' })
-    assert.deepEqual([total('methodCalls') - calls, total('failedMethodCalls') - failedCalls], [101, 1])
+    assert.deepEqual(
+      [total('methodCalls') - calls, total('failedMethodCalls') - failedCalls],
+      [101, 1]
+    )
     for (const [at, result] of results.entries()) {
       assert.equal(result.value, at + 2)
       assert.ok((result.revision ?? 0) > (results[at - 1]?.revision ?? revision))
@@ -143,22 +150,31 @@ describe('a batch of calls', () => {
     await nodes.start('a')
     for (const id of ids) {
       const { value, revision } = await nodes.at('a').classes.call('ordered', id, 'read')
-      assert.deepEqual([(value as number[])[0], revision], [counts.get(id)!.add, last.get(id)!.revision])
+      assert.deepEqual(
+        [(value as number[])[0], revision],
+        [counts.get(id)!.add, last.get(id)!.revision]
+      )
     }
   })
 
   it('names an argument that the sandbox refuses as its caller knows it', async () => {
-    await assert.rejects(nodes.at('a').classes.call('ordered', 'odd', 'put', [{ a: [0, Number.NaN] }]), {
-      code: 'VALUE_INVALID',
-      message: 'put: arguments[0].a[1] is NaN, which is not a value'
-    })
+    await assert.rejects(
+      nodes.at('a').classes.call('ordered', 'odd', 'put', [{ a: [0, Number.NaN] }]),
+      {
+        code: 'VALUE_INVALID',
+        message: 'put: arguments[0].a[1] is NaN, which is not a value'
+      }
+    )
   })
 
   it('keeps a chain of calls in one batch', async () => {
     const node = nodes.at('a')
     await node.classes.call('ordered', 'chain', 'add')
     const batched = total('batchedInvocations')
-    const options = (at: number) => ({ idempotencyKey: `k${at}`, ...(at > 0 && { after: `k${at - 1}` }) })
+    const options = (at: number) => ({
+      idempotencyKey: `k${at}`,
+      ...(at > 0 && { after: `k${at - 1}` })
+    })
     const results = await Promise.all(
       [0, 1, 2, 3].map((at) => node.classes.call('ordered', 'chain', 'add', [], options(at)))
     )
@@ -179,7 +195,9 @@ describe('a batch of calls', () => {
     const add = (options: CallOptions) => classes.call('ordered', 'attempts', 'add', [], options)
     await add({})
     const earlier = await errors()
-    await assert.rejects(add({ idempotencyKey: 'second', after: 'first' }), { code: 'PRECONDITION_FAILED' })
+    await assert.rejects(add({ idempotencyKey: 'second', after: 'first' }), {
+      code: 'PRECONDITION_FAILED'
+    })
     assert.deepEqual(await errors(), earlier)
   })
 

@@ -31,7 +31,9 @@ function cluster(t: TestContext, tuning = {}): Cluster {
 
 function counted({ member }: Cluster, ...names: NodeCount[]): number[] {
   return names.map((name) =>
-    Array.from({ length: NODES }, (_, at) => member(at).node.counts[name]).reduce((sum, count) => sum + count)
+    Array.from({ length: NODES }, (_, at) => member(at).node.counts[name]).reduce(
+      (sum, count) => sum + count
+    )
   )
 }
 
@@ -75,7 +77,8 @@ test('a worm reaches no other key; with an operator’s word it asks within its 
   const [calls = 0, overspent = 0] = counted(net, 'calls', 'callsOverspent')
   assert.equal(calls, BUDGET)
   assert.ok(overspent >= 3 * 30 - BUDGET - 10)
-  for (let n = 0; n < 30; n++) assert.deepEqual((await client.inspect(`victim tame${n}`)).versions, [])
+  for (let n = 0; n < 30; n++)
+    assert.deepEqual((await client.inspect(`victim tame${n}`)).versions, [])
   t.diagnostic(
     `unsigned: 30 puts, 0 made; signed: ${calls} asked of 90, ${overspent} over budget, no object made`
   )
@@ -97,7 +100,12 @@ test('an amplifier asks as many nodes as its budget has operations, and those no
   const before = invocations(net)
   for (let visit = 0; visit < 5; visit++) await client.get('amplifier').catch(() => {})
   await idle(net)
-  const [calls = 0, refused = 0, overspent = 0] = counted(net, 'calls', 'callsRefused', 'callsOverspent')
+  const [calls = 0, refused = 0, overspent = 0] = counted(
+    net,
+    'calls',
+    'callsRefused',
+    'callsOverspent'
+  )
   const ran = invocations(net) - before
   // Three nodes a time, as often as that fits into 20; each asked once, and refused when it would ask on.
   assert.ok(calls <= BUDGET)
@@ -184,7 +192,10 @@ test('an object that looks itself up again and again asks nobody', async (t) => 
   await client.put('flood', { code })
   await idle(net)
   const before = net.lookups
-  assert.deepEqual((await client.get('flood')).value, [60, 'one event may ask for at most 64 actions'])
+  assert.deepEqual((await client.get('flood')).value, [
+    60,
+    'one event may ask for at most 64 actions'
+  ])
   await idle(net)
   assert.ok(net.lookups - before <= NODES, 'no more than the get itself may need')
   t.diagnostic(`64 lookups of the own key: the overlay was asked ${net.lookups - before} times`)

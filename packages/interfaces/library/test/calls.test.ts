@@ -15,7 +15,8 @@ after(() => sandbox.close())
 test('lookup answers who is responsible, nearest first, the first of them running the handler', async () => {
   await using cluster = createCluster(4, sandbox)
   const { client } = cluster.member(0)
-  const code = 'export default { async onGet () { return [comet.getNodeID(), await comet.lookup()] } }'
+  const code =
+    'export default { async onGet () { return [comet.getNodeID(), await comet.lookup()] } }'
   await client.put('k', { code })
   const { value, coordinator } = await client.get('k')
   const [here, nodes] = value as unknown as [string, { id: string }[]]
@@ -77,7 +78,12 @@ test('other keys are refused, in the promise; what the handler did otherwise cou
     }
   }`
   await client.put('k', { code })
-  assert.deepEqual((await client.get('k')).value, ['FOREIGN_KEY', 'FOREIGN_KEY', 'FOREIGN_KEY', 'OWN_KEY'])
+  assert.deepEqual((await client.get('k')).value, [
+    'FOREIGN_KEY',
+    'FOREIGN_KEY',
+    'FOREIGN_KEY',
+    'OWN_KEY'
+  ])
   const refused = [0, 1, 2].map((at) => cluster.member(at).node.counts.callsRefused)
   assert.equal(
     refused.reduce((sum, count) => sum + count),

@@ -25,7 +25,8 @@ test('a deploy reaches all nodes, also one that was down, and an export restores
   }
   await deploy('a', 1)
   await nodes.whole()
-  for (const name of ['counter', 'merging']) for (const node of nodes.all) await counter(node, name).add()
+  for (const name of ['counter', 'merging'])
+    for (const node of nodes.all) await counter(node, name).add()
   await nodes.stop('d')
   await deploy('b', 2)
   await nodes.start('d')
@@ -49,7 +50,8 @@ test('a deploy reaches all nodes, also one that was down, and an export restores
   await using others = new Nodes({ n: 1, r: 1, w: 1 })
   await others.start('x')
   const [from, to] = [nodes.at('a'), others.at('x')]
-  for (const { key, versions } of await exportOf(from.ordered)) await to.ordered.import(key, versions)
+  for (const { key, versions } of await exportOf(from.ordered))
+    await to.ordered.import(key, versions)
   for (const { key, versions } of await exportOf(from)) await to.import(key, versions)
   for (const name of ['counter', 'merging'])
     assert.deepEqual([await counter(to, name).add(), await counter(to, name).edition()], [5, 2])
@@ -89,7 +91,11 @@ test('a malformed catalog ends no node, and a deploy still works', async () => {
     ...odd,
     ...Object.keys(record).flatMap((name) => odd.map((value) => ({ ...record, [name]: value })))
   ]
-  for (const value of [...odd, Object.fromEntries(records.map((one, at) => [`c${at}`, one])), { record }]) {
+  for (const value of [
+    ...odd,
+    Object.fromEntries(records.map((one, at) => [`c${at}`, one])),
+    { record }
+  ]) {
     await ordered.import('halley:classes', [{ value }])
     await classes.list()
   }
@@ -116,7 +122,10 @@ test('in an open network, a node that may export counts all instances', async ()
     'the sweeps to end'
   )
   for (const name of ['counter', 'merging'])
-    assert.partialDeepStrictEqual(await nodes.at('a').classes.status(name), { instances: 6, outdated: 0 })
+    assert.partialDeepStrictEqual(await nodes.at('a').classes.status(name), {
+      instances: 6,
+      outdated: 0
+    })
   assert.equal(nodes.logged('b', 'classes-delayed'), false)
 })
 
@@ -144,7 +153,9 @@ test('five nodes of an open network finish sweeps, although none may list all in
       pages.some(({ silent }) => silent.length > 0),
       'listings are refused'
     )
-    const found = pages.flatMap(({ instances }) => instances.map(({ id, version }) => `${id} ${version}`))
+    const found = pages.flatMap(({ instances }) =>
+      instances.map(({ id, version }) => `${id} ${version}`)
+    )
     assert.deepEqual(new Set(found), new Set(ids.map((id) => `${id} 2`)))
     await classes.remove(name)
   }

@@ -54,7 +54,9 @@ test('a jump that all clocks make destroys no live value, even across a restart'
   const start = async (): Promise<HalleyNode> => {
     const tuning = { reclaimEveryMs: 200 }
     for (const data of folders)
-      nodes.push(await createNode({ data, n: 2, r: 2, w: 2, tuning, bootstrap: nodes[0]?.addresses() ?? [] }))
+      nodes.push(
+        await createNode({ data, n: 2, r: 2, w: 2, tuning, bootstrap: nodes[0]?.addresses() ?? [] })
+      )
     return nodes[0] as HalleyNode
   }
 

@@ -48,7 +48,12 @@ test('a folder remembers its cluster, and a node that is refused serves no write
   const other = await start({})
   await start({ bootstrap: other.addresses() })
   const logged: string[] = []
-  const alone = { n: 1, r: 1, w: 1, log: ({ message }: { message: string }) => void logged.push(message) }
+  const alone = {
+    n: 1,
+    r: 1,
+    w: 1,
+    log: ({ message }: { message: string }) => void logged.push(message)
+  }
   const stray = await start({ ...alone, placement: 'ring', bootstrap: other.addresses() })
   await assert.rejects(stray.put('key', { value: 1 }), { code: 'CLUSTER_MISMATCH' })
   await assert.rejects(stray.get('key'), { code: 'CLUSTER_MISMATCH' })

@@ -9,19 +9,25 @@ const FAILED = { code: 'PRECONDITION_FAILED' }
 describe('of 30 clients at three nodes that create one object at once', () => {
   for (const [what, code] of [
     ['a value', undefined],
-    ['an object that decides about updates', 'export default { onUpdate (incoming) { return incoming } }']
+    [
+      'an object that decides about updates',
+      'export default { onUpdate (incoming) { return incoming } }'
+    ]
   ] as const)
     it(`exactly one does: ${what}`, async (t) => {
       const cluster = clusterOf(t, {})
       for (const key of ['a', 'b', 'c', 'd']) {
         const puts = Array.from({ length: 30 }, (_, at) =>
-          cluster.member(at % 3).client.put(key, { value: { at }, ifAbsent: true, ...(code && { code }) })
+          cluster
+            .member(at % 3)
+            .client.put(key, { value: { at }, ifAbsent: true, ...(code && { code }) })
         )
         const ends = await Promise.allSettled(puts)
         const winners = ends.flatMap(({ status }, at) => (status === 'fulfilled' ? [at] : []))
         const { value, siblings } = await cluster.member(0).client.get(key)
         assert.deepEqual([winners, siblings], [[(value as { at: number }).at], undefined])
-        for (const end of ends) if (end.status === 'rejected') assert.equal(end.reason.code, FAILED.code)
+        for (const end of ends)
+          if (end.status === 'rejected') assert.equal(end.reason.code, FAILED.code)
       }
     })
 })
@@ -51,7 +57,10 @@ describe('a node that takes another one for down', () => {
     const cluster = clusterOf(t, {})
     const { client, driver } = cluster.member(1)
     const orders = await Promise.all(
-      Array.from({ length: 20 }, async (_, at) => ({ key: `k${at}`, ...(await client.inspect(`k${at}`)) }))
+      Array.from({ length: 20 }, async (_, at) => ({
+        key: `k${at}`,
+        ...(await client.inspect(`k${at}`))
+      }))
     )
     // Where this node comes last, so that the other two know better.
     const { key, replicas } = orders.find(
@@ -61,7 +70,9 @@ describe('a node that takes another one for down', () => {
     driver.feed({ type: 'peer.lost', peer: first })
     const rival = cluster.member(Number(first.at(-1))).client
     const puts = [client, rival].map((one, value) => one.put(key, { value, ifAbsent: true }))
-    const ends = (await Promise.allSettled(puts)).map((end) => ('reason' in end ? end.reason.code : 'ok'))
+    const ends = (await Promise.allSettled(puts)).map((end) =>
+      'reason' in end ? end.reason.code : 'ok'
+    )
     assert.deepEqual(ends.sort(), [FAILED.code, 'ok'])
   })
 })

@@ -19,7 +19,10 @@ test('one sentence says how many objects lack copies, and when they will have th
       '2 objects have one copy less than they should; B refuses writes: its disk is full'
     ],
     [{ short: [0, 5] }, '5 objects have at least two copies less than they should'],
-    [{ short: [10, 5] }, '15 objects have fewer copies than they should, and 5 of them lack two or more'],
+    [
+      { short: [10, 5] },
+      '15 objects have fewer copies than they should, and 5 of them lack two or more'
+    ],
     [
       { unknown: 0.5 },
       '1,000,000 objects have as many copies as they should, according to the nodes that answered'
@@ -32,7 +35,11 @@ test('one sentence says how many objects lack copies, and when they will have th
 test('copies are counted again soon after a change, and rarely while nothing changes', () => {
   const whole = { short: [], unknown: 0 }
   const times = new CountTimes()
-  const count = (now: number, writes: number, found: Pick<CopiesView, 'short' | 'unknown'>): void => {
+  const count = (
+    now: number,
+    writes: number,
+    found: Pick<CopiesView, 'short' | 'unknown'>
+  ): void => {
     times.begun(writes)
     assert.ok(!times.isDue(now + 60_000, writes + 1), 'one count at a time')
     times.ended(found, now)
@@ -101,7 +108,10 @@ test('many nodes that serve requests spread their counts after a failure, and re
   }
   assert.ok(isDueAt(2_000, 4, true) && isDueAt(2_000, 20, false))
   assert.deepEqual([isDueAt(101_999, 20, true), isDueAt(102_000, 20, true)], [false, true])
-  assert.deepEqual([counted(4, 100).isResting(24_999), counted(4, 100).isResting(25_000)], [true, false])
+  assert.deepEqual(
+    [counted(4, 100).isResting(24_999), counted(4, 100).isResting(25_000)],
+    [true, false]
+  )
   assert.equal(counted(4, 5_000).isResting(50_000), false)
 })
 

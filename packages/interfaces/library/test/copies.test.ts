@@ -22,16 +22,22 @@ test('copies of several nodes are merged, and an object is lost only if all its 
   const read = async (...keys: string[]) => {
     const objects: ExportedObject[] = []
     for await (const object of readCopies(names, keys)) objects.push(object)
-    return objects.map(({ key, versions }) => `${key}: ${versions.map(({ value }) => value).sort()}`)
+    return objects.map(
+      ({ key, versions }) => `${key}: ${versions.map(({ value }) => value).sort()}`
+    )
   }
   const [both, first, second] = await read()
   assert.equal(both, 'both: put at 0,put at 1')
-  assert.deepEqual([first, second], ['only-0: found once in the file', 'only-1: found once in the file'])
+  assert.deepEqual(
+    [first, second],
+    ['only-0: found once in the file', 'only-1: found once in the file']
+  )
   assert.deepEqual(await read('only-1', 'gone', 'nothing'), [second])
 
   const file = join(folder, 'a', 'halley.mdb')
   const bytes = await readFile(file)
-  for (let at = bytes.indexOf('put at 0'); at >= 0; at = bytes.indexOf('put at 0', at + 1)) bytes[at]! ^= 1
+  for (let at = bytes.indexOf('put at 0'); at >= 0; at = bytes.indexOf('put at 0', at + 1))
+    bytes[at]! ^= 1
   await writeFile(file, bytes)
   assert.deepEqual(await read(), ['both: put at 1', first, second])
   for (let at = bytes.indexOf('found once'); at >= 0; at = bytes.indexOf('found once', at + 1))

@@ -17,7 +17,10 @@ const WHOLE = Buffer.concat(FRAMES)
 
 function database(t: TestContext) {
   t.mock.timers.enable({ apis: ['setInterval'] })
-  const disk = { folder: temporaryFolder(t), space: { databaseBytes: 100 * MiB, freeBytes: 1_000 * MiB } }
+  const disk = {
+    folder: temporaryFolder(t),
+    space: { databaseBytes: 100 * MiB, freeBytes: 1_000 * MiB }
+  }
   const world = {
     disk,
     snapshots: 0,
@@ -93,7 +96,8 @@ test('a spool leaves room on the disk, and the copy continues from the snapshot'
   await world.pass(250)
   await until(() => world.framesRead === 5)
   const first: Buffer[] = []
-  for await (const piece of stream.iterator({ destroyOnReturn: false })) if (first.push(piece) === 3) break
+  for await (const piece of stream.iterator({ destroyOnReturn: false }))
+    if (first.push(piece) === 3) break
   assert.equal(world.snapshots, 1)
   assert.ok(WHOLE.equals(Buffer.concat([...first, await buffer(stream)])))
 })
@@ -165,7 +169,9 @@ test('two copies have spools at a time, and a copy that is in the way ends after
 test('a spool that cannot be written ends the copy, and closes the snapshot', async (t) => {
   const world = database(t)
   await using file = await open(import.meta.filename)
-  t.mock.method(Object.getPrototypeOf(file), 'appendFile', () => Promise.reject(new Error('no space left')))
+  t.mock.method(Object.getPrototypeOf(file), 'appendFile', () =>
+    Promise.reject(new Error('no space left'))
+  )
   const stream = await world.begin()
   world.grow()
   await world.pass(250)

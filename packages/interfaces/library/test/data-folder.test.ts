@@ -4,7 +4,10 @@ import { prepareDataFolder } from '../src/driver/disk/data-folder.ts'
 
 test('a data folder that cannot be is refused by name', () => {
   assert.throws(() => prepareDataFolder(' '), { code: 'FOLDER_UNUSABLE', message: /no name/ })
-  assert.throws(() => prepareDataFolder('a'.repeat(5_000)), { code: 'FOLDER_UNUSABLE', message: /too long/ })
+  assert.throws(() => prepareDataFolder('a'.repeat(5_000)), {
+    code: 'FOLDER_UNUSABLE',
+    message: /too long/
+  })
   // As on Windows, where a drive may be missing.
   const nothing = () => undefined
   assert.throws(() => prepareDataFolder('/drive/node', nothing), {

@@ -14,7 +14,13 @@ before(async () => {
 
 after(() => sandbox.close())
 
-const STATE = { left: -3.5, at: 1_900_000_000_000, penalty: 4, easeAt: 1_900_000_600_000, steppedAt: 0 }
+const STATE = {
+  left: -3.5,
+  at: 1_900_000_000_000,
+  penalty: 4,
+  easeAt: 1_900_000_600_000,
+  steppedAt: 0
+}
 
 test('debts are read as they were written, and gone when nothing is owed any more', async () => {
   const storage = createMemoryStorage({})
@@ -28,7 +34,9 @@ test('debts are read as they were written, and gone when nothing is owed any mor
     ],
     unwritten
   )
-  await storage.write([{ space: 'meta', key: Buffer.from('another note'), value: Buffer.from('x') }])
+  await storage.write([
+    { space: 'meta', key: Buffer.from('another note'), value: Buffer.from('x') }
+  ])
   assert.deepEqual(loadDebts(storage, corrupt), {
     type: 'storage.owed',
     debts: [
@@ -72,7 +80,11 @@ test('an entry that is not a debt is skipped and reported', async () => {
 })
 
 test('an object that has used up its budget is refused still when its node was killed and is there again', async () => {
-  await using net = createCluster(1, sandbox, { quorum: { n: 1, r: 1, w: 1 }, objectCpuMs: 5, debtsMs: 1 })
+  await using net = createCluster(1, sandbox, {
+    quorum: { n: 1, r: 1, w: 1 },
+    objectCpuMs: 5,
+    debtsMs: 1
+  })
   const burn = (): Promise<string> =>
     net
       .member(0)

@@ -47,7 +47,9 @@ describe('a delete', () => {
   it('refuses an argument that is too large, before anybody is asked', async () => {
     await using cluster = createCluster(1, sandbox)
     const { client } = cluster.member(0)
-    await assert.rejects(client.delete('safe', { payload: 'x'.repeat(70_000) }), { code: 'VALUE_TOO_LARGE' })
+    await assert.rejects(client.delete('safe', { payload: 'x'.repeat(70_000) }), {
+      code: 'VALUE_TOO_LARGE'
+    })
   })
 })
 

@@ -37,7 +37,10 @@ test('waiting is advised only if the nodes can make the missing copies', () => {
 })
 
 test('a node that has lost its peers names them', () => {
-  assert.match(whyAlone(cluster('bc'), { refusal: undefined, bootstrap: new Map() })!, /cannot reach b, c/)
+  assert.match(
+    whyAlone(cluster('bc'), { refusal: undefined, bootstrap: new Map() })!,
+    /cannot reach b, c/
+  )
 })
 
 test('the other nodes are said to have all copies only if a count can show it', () => {
@@ -48,5 +51,6 @@ test('the other nodes are said to have all copies only if a count can show it', 
   assert.equal(isReplaced('bCD', { copies: { ...copies, short: [1] } }), false)
   assert.equal(isReplaced('bCD', { copies: undefined }), false)
   assert.equal(isReplaced('bCD', { isRing: true }), false)
-  for (const peers of ['bC', 'bcDE', `bcd${'E'.repeat(70)}`]) assert.equal(isReplaced(peers), false, peers)
+  for (const peers of ['bC', 'bcDE', `bcd${'E'.repeat(70)}`])
+    assert.equal(isReplaced(peers), false, peers)
 })

@@ -17,7 +17,11 @@ function start(t: TestContext) {
     pending.push(work)
     return work.promise
   }
-  const storage = { ...createMemoryStorage({ actor: '0'.repeat(16) }), write: begin, compact: begin }
+  const storage = {
+    ...createMemoryStorage({ actor: '0'.repeat(16) }),
+    write: begin,
+    compact: begin
+  }
   const watchdog = new DiskWatchdog(storage, () => now)
   const reports: DiskPace[] = []
   watchdog.onChange = (pace) => reports.push(pace)
@@ -32,7 +36,14 @@ function start(t: TestContext) {
     for (const { resolve } of pending.splice(0, count)) resolve()
     return setImmediate()
   }
-  return { watchdog, reports, pending, pass, complete, write: () => watchdog.storage.write([CHANGE]) }
+  return {
+    watchdog,
+    reports,
+    pending,
+    pass,
+    complete,
+    write: () => watchdog.storage.write([CHANGE])
+  }
 }
 
 test('a disk hangs after four seconds, its late writes succeed, and a probe shows its recovery', async (t) => {

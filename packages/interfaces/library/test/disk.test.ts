@@ -23,7 +23,14 @@ import { feedIndex, list } from '../src/driver/disk/disk-index.ts'
 const X = record('{a1} a1=x')
 
 function markOf(key: Key, of: ObjectRecord, rest: Partial<IndexMark> = {}): IndexMark {
-  return { n: 3, digest: digestOf(key, of), epoch: 0, goneAt: 0, held: bytesByOwner(of, null), ...rest }
+  return {
+    n: 3,
+    digest: digestOf(key, of),
+    epoch: 0,
+    goneAt: 0,
+    held: bytesByOwner(of, null),
+    ...rest
+  }
 }
 
 async function put(storage: Storage, key: Key, rest: Partial<IndexMark> = {}): Promise<void> {
@@ -52,7 +59,14 @@ describe('disk: a copy', () => {
   it('that is forgotten leaves nothing but the epoch', async () => {
     const storage = createMemoryStorage()
     await put(storage, 'k')
-    await store(storage, 1, { key: 'k', hints: [], unhints: [], unindex: 3, forgotten: true, epoch: 4 })
+    await store(storage, 1, {
+      key: 'k',
+      hints: [],
+      unhints: [],
+      unindex: 3,
+      forgotten: true,
+      epoch: 4
+    })
     for (const space of ['record', 'index', 'local'] as const) assert.equal(storage.count(space), 0)
     assert.equal(epochOf(storage), 4)
     assert.deepEqual(load(storage, 'k'), {
@@ -115,7 +129,12 @@ describe('disk: the index', () => {
     for (let after: Key | undefined, pages = 0; ; pages++) {
       assert.ok(pages < 10)
       const where = after === undefined ? {} : { after }
-      const page = listed(storage, { n: 3, regions: [regionOf(0, 1), regionOf(1, 1)], max: 7, ...where })
+      const page = listed(storage, {
+        n: 3,
+        regions: [regionOf(0, 1), regionOf(1, 1)],
+        max: 7,
+        ...where
+      })
       found.push(...page.keys)
       if (page.more === undefined) break
       after = page.more
@@ -174,7 +193,12 @@ it('disk: remembers that the node was there', async () => {
   const storage = createMemoryStorage()
   assert.equal(readUptime(storage), undefined)
   const doubt = { since: 1_900_000_000_789, wasAwake: true }
-  const uptime = { since: 1_900_000_000_123, seenAt: 1_900_000_099_456, heardAt: doubt.since, doubt }
+  const uptime = {
+    since: 1_900_000_000_123,
+    seenAt: 1_900_000_099_456,
+    heardAt: doubt.since,
+    doubt
+  }
   storeUptime(storage, uptime)
   // Writes become durable in their order.
   await storage.write([{ space: 'meta', key: Buffer.from('next'), value: null }])

@@ -35,10 +35,12 @@ test('an object put through one node answers through every other', async () => {
 
 test('what was acknowledged is there after every node was killed at once', async () => {
   await using cluster = createCluster(3, sandbox)
-  for (let at = 0; at < 20; at++) await cluster.member(at % 3).client.put(`key-${at}`, { value: at })
+  for (let at = 0; at < 20; at++)
+    await cluster.member(at % 3).client.put(`key-${at}`, { value: at })
   for (let at = 0; at < 3; at++) cluster.kill(at)
   for (let at = 0; at < 3; at++) cluster.restart(at)
-  for (let at = 0; at < 20; at++) assert.equal((await cluster.member(0).client.get(`key-${at}`)).value, at)
+  for (let at = 0; at < 20; at++)
+    assert.equal((await cluster.member(0).client.get(`key-${at}`)).value, at)
 })
 
 test('copies for a node that is down are listed by home, and counted until it has them', async () => {
@@ -59,7 +61,10 @@ test('copies for a node that is down are listed by home, and counted until it ha
 })
 
 test('a damaged copy that nobody reads is found, and the log names its object', async () => {
-  await using cluster = createCluster(3, sandbox, { quorum: { n: 3, r: 1, w: 3 }, checkEveryMs: 50 })
+  await using cluster = createCluster(3, sandbox, {
+    quorum: { n: 3, r: 1, w: 3 },
+    checkEveryMs: 50
+  })
   await cluster.member(0).client.put('quiet', { value: 'x' })
   const { storage, logged } = cluster.member(2)
   assert.ok(storage.faults.flipBit('record', keyBytes('quiet')))
@@ -71,7 +76,10 @@ test('a damaged copy that nobody reads is found, and the log names its object', 
 })
 
 test('a sweep lets the event loop run between the pages of the index', async (t) => {
-  await using cluster = createCluster(1, sandbox, { quorum: { n: 1, r: 1, w: 1 }, reclaimEveryMs: 20 })
+  await using cluster = createCluster(1, sandbox, {
+    quorum: { n: 1, r: 1, w: 1 },
+    reclaimEveryMs: 20
+  })
   const { client, storage, meetNeighbours } = cluster.member(0)
   // The sweep looks for these values when they would have expired, and finds nothing to write.
   for (let at = 0; at < 600; at += 100) {
@@ -80,7 +88,11 @@ test('a sweep lets the event loop run between the pages of the index', async (t)
     await Promise.all(keys.map((key) => client.set(key, 2)))
   }
   // The clock says that ten minutes have passed, and each cell of a page seems to take a millisecond.
-  const [wall, now, scan] = [Date.now, performance.now.bind(performance), storage.scan.bind(storage)]
+  const [wall, now, scan] = [
+    Date.now,
+    performance.now.bind(performance),
+    storage.scan.bind(storage)
+  ]
   let cells = 0
   let inThisIteration = 0
   let most = 0
@@ -116,7 +128,10 @@ test('a failed assertion is logged and counted, and the node keeps running', asy
 })
 
 test('an object whose only copy is damaged is reported as lost', async () => {
-  await using cluster = createCluster(1, sandbox, { quorum: { n: 1, r: 1, w: 1 }, checkEveryMs: 50 })
+  await using cluster = createCluster(1, sandbox, {
+    quorum: { n: 1, r: 1, w: 1 },
+    checkEveryMs: 50
+  })
   await cluster.member(0).client.put('alone', { value: 'x', n: 1 })
   const { storage, logged } = cluster.member(0)
   assert.ok(storage.faults.flipBit('record', keyBytes('alone')))
@@ -137,7 +152,12 @@ test('a put whose client has gone is not made by a node that was paused', async 
   t.mock.method(performance, 'now', () => real() + stoodMs)
   const gone = new AbortController()
   // While the handler runs, the process is paused.
-  const put = client.put('key', { value: { colour: 'blue' }, update: true, context, signal: gone.signal })
+  const put = client.put('key', {
+    value: { colour: 'blue' },
+    update: true,
+    context,
+    signal: gone.signal
+  })
   stoodMs = 1_000
   gone.abort()
   await assert.rejects(put, { code: 'TIMEOUT' })
@@ -177,11 +197,21 @@ test('what a request may not contain is refused with a code', async () => {
   const { client } = cluster.member(0)
   await assert.rejects(client.put('', { value: 1 }), { code: 'KEY_INVALID' })
   await assert.rejects(client.put('k', {}), { code: 'REQUEST_INVALID' })
-  await assert.rejects(client.put('k', { code: 'export default {', value: {} }), { code: 'CODE_INVALID' })
-  await assert.rejects(client.put('k', { code: 'export default "\ud800"' }), { code: 'CODE_INVALID' })
-  await assert.rejects(client.put('k', { code: 'export default {}', value: 5 }), { code: 'REQUEST_INVALID' })
-  await assert.rejects(client.put('k', { value: 'x'.repeat(1_100_000) }), { code: 'VALUE_TOO_LARGE' })
-  await assert.rejects(client.put('k', { value: 1, context: 'rubbish' }), { code: 'CONTEXT_INVALID' })
+  await assert.rejects(client.put('k', { code: 'export default {', value: {} }), {
+    code: 'CODE_INVALID'
+  })
+  await assert.rejects(client.put('k', { code: 'export default "\ud800"' }), {
+    code: 'CODE_INVALID'
+  })
+  await assert.rejects(client.put('k', { code: 'export default {}', value: 5 }), {
+    code: 'REQUEST_INVALID'
+  })
+  await assert.rejects(client.put('k', { value: 'x'.repeat(1_100_000) }), {
+    code: 'VALUE_TOO_LARGE'
+  })
+  await assert.rejects(client.put('k', { value: 1, context: 'rubbish' }), {
+    code: 'CONTEXT_INVALID'
+  })
   await assert.rejects(client.put('k', { value: 1, n: 2, w: 3 }), { code: 'QUORUM_INVALID' })
   await assert.rejects(client.put('k', { value: 1, ttl: 'soon' }), { code: 'DURATION_INVALID' })
   assert.equal((await client.get('k')).found, false)
@@ -222,7 +252,9 @@ test('objects that read coordinates get the caller’s and the node’s, through
     silent: 'return caller // coordinates\n'
   }
   for (const [key, body] of Object.entries(handlers))
-    await cluster.member(0).client.put(key, { code: `export default { onGet (caller) { ${body} } }` })
+    await cluster
+      .member(0)
+      .client.put(key, { code: `export default { onGet (caller) { ${body} } }` })
   for (let at = 0; at < 3; at++) {
     const { client, id } = cluster.member(at)
     for (const key of ['asking', 'computing']) {
@@ -246,9 +278,16 @@ test('gets go to the coordinator where the handler uses `local`, and only there,
     await cluster.member(0).client.put(key, { code: `export default { onGet () { ${body} } }` })
     const gets = []
     for (let at = 0; at < 3; at++) gets.push(await cluster.member(at).client.get(key))
-    found[key] = [gets.map(({ value }) => value), new Set(gets.map(({ coordinator }) => coordinator)).size]
+    found[key] = [
+      gets.map(({ value }) => value),
+      new Set(gets.map(({ coordinator }) => coordinator)).size
+    ]
   }
-  assert.deepEqual(found, { counting: [[1, 2, 3], 1], computing: [[1, 2, 3], 1], silent: [[1, 1, 1], 3] })
+  assert.deepEqual(found, {
+    counting: [[1, 2, 3], 1],
+    computing: [[1, 2, 3], 1],
+    silent: [[1, 1, 1], 3]
+  })
 })
 
 test('an object that asks for coordinates before there are any gets undefined', async () => {

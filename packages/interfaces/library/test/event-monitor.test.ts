@@ -1,7 +1,11 @@
 // What the log of a node says, and how often: the watch is shown one scene after the other.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { EventMonitor, quorumShortageWithoutOne, type UntimedEvent } from '../src/health/event-monitor.ts'
+import {
+  EventMonitor,
+  quorumShortageWithoutOne,
+  type UntimedEvent
+} from '../src/health/event-monitor.ts'
 import type { SeenPeer, Snapshot } from '../src/health/snapshot.ts'
 
 const UP: Omit<SeenPeer, 'id'> = { up: true, connected: true }
@@ -85,7 +89,9 @@ test('a connection that breaks again and again for a day does not fill the log',
 
 test('in a ring, joins and departures of members are logged', () => {
   const watched = new Watched()
-  assert.deepEqual(watched.see({ isRing: true, peers: [...CALM.peers, { id: 'd', ...UP }] }), ['node-joined'])
+  assert.deepEqual(watched.see({ isRing: true, peers: [...CALM.peers, { id: 'd', ...UP }] }), [
+    'node-joined'
+  ])
   assert.deepEqual(watched.see({ isRing: true }), ['node-left'])
   assert.equal(watched.logged[0]?.message, 'd is out of the ring for good; 3 nodes are up')
 })
@@ -124,10 +130,19 @@ test('failures right after a pause of this node are not blamed on peers that are
 test('requests that miss their quorums are logged, and at the end their number', () => {
   const watched = new Watched()
   const alone = [GONE, GONE].map((gone, at) => ({ id: 'bc'[at]!, ...gone }))
-  assert.deepEqual(watched.see({ peers: alone, counters: { readQuorumsUnmet: 3 } }), ['requests-fail'])
+  assert.deepEqual(watched.see({ peers: alone, counters: { readQuorumsUnmet: 3 } }), [
+    'requests-fail'
+  ])
   const failed = { readQuorumsUnmet: 5, writeQuorumsUnmet: 7 }
-  assert.deepEqual(watched.see({ peers: alone, counters: failed }, 20), ['node-down', 'quorums-lost'])
-  assert.deepEqual(watched.see({ counters: failed }, 20), ['node-up', 'quorums-back', 'requests-served'])
+  assert.deepEqual(watched.see({ peers: alone, counters: failed }, 20), [
+    'node-down',
+    'quorums-lost'
+  ])
+  assert.deepEqual(watched.see({ counters: failed }, 20), [
+    'node-up',
+    'quorums-back',
+    'requests-served'
+  ])
   assert.match(watched.logged[2]?.message ?? '', /; 12 failed in/)
 })
 
@@ -143,10 +158,16 @@ test('a node may be stopped while more nodes are up than quorums need', () => {
 
 test('a repair is logged when it begins and when it is over', () => {
   const watched = new Watched()
-  assert.deepEqual(watched.see({ counters: { transfers: 3 } }), [], 'requests in flight leave as much')
+  assert.deepEqual(
+    watched.see({ counters: { transfers: 3 } }),
+    [],
+    'requests in flight leave as much'
+  )
   assert.deepEqual(watched.see({ counters: { transfers: 500 } }), ['repair-begins'])
   assert.deepEqual(watched.see({ counters: { transfers: 503, hintsDelivered: 500 } }), [])
-  assert.deepEqual(watched.see({ counters: { transfers: 503, hintsDelivered: 500 } }, 20), ['repair-ends'])
+  assert.deepEqual(watched.see({ counters: { transfers: 503, hintsDelivered: 500 } }, 20), [
+    'repair-ends'
+  ])
   assert.match(watched.logged[0]?.message ?? '', /^1000 copies were repaired/)
 })
 
@@ -162,14 +183,20 @@ test('fault counters are logged with their help texts', () => {
 test('a wrong clock is reported until it agrees with the others', () => {
   const watched = new Watched()
   assert.deepEqual(watched.see({ clockAheadMs: -300_000 }, 60), ['clock-off'])
-  assert.equal(watched.logged[0]?.message, 'the clock of this machine is 5 min behind those of most nodes')
+  assert.equal(
+    watched.logged[0]?.message,
+    'the clock of this machine is 5 min behind those of most nodes'
+  )
   assert.deepEqual(watched.see({}, 60), ['clock-right'])
 })
 
 test('nodes of the other IP version are reported as long as nobody relays to them', () => {
   const watched = new Watched()
   assert.deepEqual(watched.see({ cutOffFrom: 'IPv6' }, 60), ['ip-version-unreachable'])
-  assert.match([...watched.watch.warnings.values()].join(), /cannot reach nodes that have only IPv6/)
+  assert.match(
+    [...watched.watch.warnings.values()].join(),
+    /cannot reach nodes that have only IPv6/
+  )
   assert.deepEqual(watched.see({}, 60), ['ip-version-reachable'])
 })
 
@@ -190,7 +217,10 @@ test('the advice on a node that is down fits what is left of the cluster', () =>
     const watched = new Watched()
     const ids = nodes.split(' ')
     watched.see({ peers: ids.map((id) => ({ id, ...UP })), ...rest })
-    watched.see({ peers: ids.map((id) => ({ id, ...(id === id.toUpperCase() ? UP : GONE) })), ...rest }, 3)
+    watched.see(
+      { peers: ids.map((id) => ({ id, ...(id === id.toUpperCase() ? UP : GONE) })), ...rest },
+      3
+    )
     return watched.logged.find(({ event }) => event === 'node-down')?.remedy ?? ''
   }
   assert.match(remedyFor('b C D'), /^Start it again, or do nothing/)

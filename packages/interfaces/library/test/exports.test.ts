@@ -104,7 +104,12 @@ test('in a large network, an export first meets the nodes that its node does not
 })
 
 test('an export does not continue with fewer nodes than it was reading', () => {
-  const { next } = exportPage({ objects: [], unread: [], silent: ['D'], ns: [3], more: 'k' }, undefined, 0, 3)
+  const { next } = exportPage(
+    { objects: [], unread: [], silent: ['D'], ns: [3], more: 'k' },
+    undefined,
+    0,
+    3
+  )
   assert.deepEqual(pageQuery(next, ['B', 'C', 'D']).nodes, ['B', 'C'])
   assert.throws(() => pageQuery(next, ['B', 'D']), { code: 'NO_REPLICA' })
 })

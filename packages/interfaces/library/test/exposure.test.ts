@@ -10,11 +10,22 @@ import { type Exposure, refuseExposure, SERVERS } from '../src/start/exposure.ts
 const http = (host: string, isProtected: boolean): Exposure => ({
   [SERVERS]: [{ flag: '--http', host, protection: '--tokens', isProtected }]
 })
-const GUARDS: Exposure[] = [http('127.0.0.1', true), { jwtKeys: 'jwks.json' }, { placement: 'ring' }]
+const GUARDS: Exposure[] = [
+  http('127.0.0.1', true),
+  { jwtKeys: 'jwks.json' },
+  { placement: 'ring' }
+]
 const SECRETS = ['a'.repeat(64)]
 
 test('a server without protection has to stay on loopback', () => {
-  for (const host of ['127.0.0.1', '127.8.0.2', '::1', '0:0:0:0:0:0:0:1', '::ffff:127.0.0.1', 'LocalHost'])
+  for (const host of [
+    '127.0.0.1',
+    '127.8.0.2',
+    '::1',
+    '0:0:0:0:0:0:0:1',
+    '::ffff:127.0.0.1',
+    'LocalHost'
+  ])
     assert.doesNotThrow(() => refuseExposure(http(host, false)), host)
   const names = ['', '0', 'node.example', '127.0.0.1.example', 'localhost.example']
   for (const host of ['0.0.0.0', '::', '10.0.0.1', '::ffff:10.0.0.1', 'fe80::1%eth0', ...names]) {
@@ -54,7 +65,8 @@ test('tokens, logins and a ring need a secret, however strangers reach the node'
 test('createNode refuses before it creates its folder, and also for the peers that it remembers', async (t) => {
   const data = join(temporaryFolder(t), 'data')
   const ring = { placement: 'ring', n: 1, workers: 1 }
-  const start = async (options: Exposure) => (await createNode({ ...ring, data, ...options })).stop()
+  const start = async (options: Exposure) =>
+    (await createNode({ ...ring, data, ...options })).stop()
   // Any web page can reach a WebSocket on loopback.
   const listen = ['/ip4/127.0.0.1/tcp/0/ws']
   await assert.rejects(start({ listen }), { code: 'NODE_EXPOSED', message: /listens on/ })

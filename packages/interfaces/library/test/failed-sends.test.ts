@@ -5,7 +5,9 @@ import { failedSends } from '../src/api/failed-sends.ts'
 import type { Ask } from '../src/backup/ask.ts'
 
 test('the pages of failed sends reach the last of the most groups that a cluster can have', async () => {
-  const ask = async ({ group }: { group: number }) => ({ letters: [{ id: `send-${group}`, envelope: {} }] })
+  const ask = async ({ group }: { group: number }) => ({
+    letters: [{ id: `send-${group}`, envelope: {} }]
+  })
   const failed = failedSends(ask as unknown as Ask, async () => MAX_GROUPS)
   const ids: string[] = []
   let next: string | undefined

@@ -7,8 +7,16 @@ import { createNode } from '../src/index.ts'
 const FAILING: readonly [what: string, body: string, line: RegExp][] = [
   ['throws', 'throw new Error("oh")', /^HANDLER_THREW: .*oh/],
   ['names no time', 'comet.setTimer("a", { after: "soon" })', /^DURATION_INVALID: "soon"/],
-  ['names two times', 'comet.setTimer("a", { after: 1, at: 1 })', /^TIMER_INVALID: the timer "a" has both/],
-  ['is too hasty', 'comet.setTimer("a", { every: 1 })', /^TIMER_INVALID: the timer "a" is to run every 1 ms/],
+  [
+    'names two times',
+    'comet.setTimer("a", { after: 1, at: 1 })',
+    /^TIMER_INVALID: the timer "a" has both/
+  ],
+  [
+    'is too hasty',
+    'comet.setTimer("a", { every: 1 })',
+    /^TIMER_INVALID: the timer "a" is to run every 1 ms/
+  ],
   [
     'has too many timers',
     'for (let at = 0; at < 40; at++) comet.setTimer("t" + at, { after: 9e6 })',

@@ -35,7 +35,13 @@ function writeCopy(storage: Storage) {
     record,
     hints: [],
     unhints: [],
-    index: { n: 1, digest: digestOf('k', record), epoch: 0, goneAt: 0, held: bytesByOwner(record, null) }
+    index: {
+      n: 1,
+      digest: digestOf('k', record),
+      epoch: 0,
+      goneAt: 0,
+      held: bytesByOwner(record, null)
+    }
   })
 }
 

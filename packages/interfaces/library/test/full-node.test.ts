@@ -40,7 +40,8 @@ for (const limit of ['storageBytes', 'ownerStorageBytes'])
     const { client } = net.member(0)
     const keys = await fill(net.member(0))
     for (let round = 0; round < 9; round++)
-      for (const key of keys) await net.member(round % 3).client.put(key, { value: 600, update: true })
+      for (const key of keys)
+        await net.member(round % 3).client.put(key, { value: 600, update: true })
     const [first, second] = keys as [string, string]
     await client.put(first, { value: 0, update: true })
     await client.put(second, { value: 1_200, update: true })
@@ -119,7 +120,8 @@ for (const limit of ['storageBytes', 'ownerStorageBytes'])
 
 test('a deploy of the same size takes no more room', async (t) => {
   const { client, node } = cluster(t, {}).member(0)
-  const code = (field: string) => `export default { ${field}: 1, onUpgrade() { return { ${field}: 1 } } }`
+  const code = (field: string) =>
+    `export default { ${field}: 1, onUpgrade() { return { ${field}: 1 } } }`
   await client.put('k', { code: code('a'), ...QUORUM })
   const { storedBytes } = node.budgets(0)
   await client.deploy('k', { code: code('b') })

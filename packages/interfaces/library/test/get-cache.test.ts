@@ -14,7 +14,8 @@ const sandbox = await createSandbox({ workers: 0 })
 after(() => sandbox.close())
 
 const NODE = { id: 'n1', address: '10.0.0.1' }
-const SOURCE = 'export default { onGet (caller) { return [this.value ?? 0, local.gets ?? 0, caller] } }'
+const SOURCE =
+  'export default { onGet (caller) { return [this.value ?? 0, local.gets ?? 0, caller] } }'
 const TIME = 1_767_323_045_000
 
 function invocation(more: Partial<Invocation> = {}): Invocation {
@@ -37,7 +38,11 @@ function invocation(more: Partial<Invocation> = {}): Invocation {
 function remembering(max?: number): { node: NodeFacts; cache: GetCache; hits: () => number } {
   let hits = 0
   const cache = new GetCache(() => hits++, max)
-  return { node: { ...NODE, logs: new Logs(() => 5), recollections: cache }, cache, hits: () => hits }
+  return {
+    node: { ...NODE, logs: new Logs(() => 5), recollections: cache },
+    cache,
+    hits: () => hits
+  }
 }
 
 /** Without what tells that it was run, or was not. */

@@ -8,11 +8,20 @@ import { judgeGroups } from '../src/health/groups.ts'
 function members(text: string): GroupMember[] {
   return text
     .split(' ')
-    .map((name) => ({ node: name.toUpperCase(), state: name === name.toUpperCase() ? 'current' : 'silent' }))
+    .map((name) => ({
+      node: name.toUpperCase(),
+      state: name === name.toUpperCase() ? 'current' : 'silent'
+    }))
 }
 
 function judged(text: string, rest: Partial<GroupView> = {}, down = '') {
-  const whole: GroupView = { group: 0, state: 'serving', members: members('X Y Z'), revision: 5, era: 0 }
+  const whole: GroupView = {
+    group: 0,
+    state: 'serving',
+    members: members('X Y Z'),
+    revision: 5,
+    era: 0
+  }
   return judgeGroups(
     [whole, { ...whole, group: 1, members: members(text), ...rest }],
     (node) => node === down
@@ -55,7 +64,13 @@ test('no node may be stopped while a leader is silent: only it knows who has cau
 })
 
 test('a group with fewer than N members lacks one', () => {
-  const group: GroupView = { group: 0, state: 'serving', members: members('A B'), revision: 5, era: 0 }
+  const group: GroupView = {
+    group: 0,
+    state: 'serving',
+    members: members('A B'),
+    revision: 5,
+    era: 0
+  }
   assert.match(judgeGroups([group], () => false, 3).summary, /lacks a member/)
 })
 

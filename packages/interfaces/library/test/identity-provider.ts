@@ -50,7 +50,11 @@ export class IdentityProvider {
   /** The options of a node that accepts this provider's users. */
   get options() {
     const { port } = this.#server.address() as AddressInfo
-    return { jwtKeys: `http://127.0.0.1:${port}/jwks.json`, jwtIssuer: ISSUER, jwtAudience: [AUDIENCE] }
+    return {
+      jwtKeys: `http://127.0.0.1:${port}/jwks.json`,
+      jwtIssuer: ISSUER,
+      jwtAudience: [AUDIENCE]
+    }
   }
 
   /** Publishes another key, and signs with it from now on. */

@@ -10,7 +10,13 @@ import { store } from '../src/driver/disk/disk.ts'
 
 async function put(storage: MemoryStorage, key: Key, text = '{a1} a1=x'): Promise<void> {
   const copy = record(text)
-  const index = { n: 3, digest: digestOf(key, copy), epoch: 0, goneAt: 0, held: bytesByOwner(copy, null) }
+  const index = {
+    n: 3,
+    digest: digestOf(key, copy),
+    epoch: 0,
+    goneAt: 0,
+    held: bytesByOwner(copy, null)
+  }
   await store(storage, 0, { key, record: copy, hints: [], unhints: [], index })
 }
 
@@ -24,7 +30,11 @@ async function stored(...keys: readonly Key[]): Promise<MemoryStorage> {
 async function pages(storage: MemoryStorage, options: KeysOptions): Promise<Key[][]> {
   const found: Key[][] = []
   for (let after = options.after; ;) {
-    const page = await listKeys(storage, { ...options, ...(after === undefined ? {} : { after }) }, 1_000)
+    const page = await listKeys(
+      storage,
+      { ...options, ...(after === undefined ? {} : { after }) },
+      1_000
+    )
     found.push(page.keys.map(({ key }) => key))
     if (page.next === undefined) return found
     after = page.next
@@ -37,7 +47,13 @@ describe('the list of keys', () => {
     await put(storage, 'active', '{a1 b1} a1=one b1=three!get.update')
     assert.deepEqual(await listKeys(storage, {}, 1_000), {
       keys: [
-        { key: 'active', versions: 2, stateBytes: 6, codeHash: sha256(sourceOf('get.update')), writtenAt: 0 },
+        {
+          key: 'active',
+          versions: 2,
+          stateBytes: 6,
+          codeHash: sha256(sourceOf('get.update')),
+          writtenAt: 0
+        },
         { key: 'plain', versions: 1, stateBytes: 2, writtenAt: 0 }
       ],
       unread: []
@@ -54,7 +70,17 @@ describe('the list of keys', () => {
 
   it('takes a prefix as it is typed, and goes by the bytes of keys', async () => {
     // The second é consists of two characters.
-    const keys = ['a', 'a b', 'a%20b', 'ab', 'a\u{10ffff}z', 'b', 'caf\u00e9 1', 'cafe\u0301 1', '\u{10ffff}']
+    const keys = [
+      'a',
+      'a b',
+      'a%20b',
+      'ab',
+      'a\u{10ffff}z',
+      'b',
+      'caf\u00e9 1',
+      'cafe\u0301 1',
+      '\u{10ffff}'
+    ]
     const storage = await stored(...keys.toReversed())
     const under = async (prefix: string) => (await pages(storage, { prefix })).flat()
     assert.deepEqual(
@@ -76,7 +102,9 @@ describe('the list of keys', () => {
       ['p1', 'p2'],
       ['p3', 'p4']
     ])
-    assert.deepEqual(await pages(storage, { prefix: 'p', limit: 3, after: 'p1x' }), [['p2', 'p3', 'p4']])
+    assert.deepEqual(await pages(storage, { prefix: 'p', limit: 3, after: 'p1x' }), [
+      ['p2', 'p3', 'p4']
+    ])
     assert.deepEqual(await pages(storage, { prefix: 'p', after: 'a' }), [['p1', 'p2', 'p3', 'p4']])
     assert.deepEqual(await pages(storage, { prefix: 'p', after: 'q' }), [[]])
   })

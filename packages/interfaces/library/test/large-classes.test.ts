@@ -22,7 +22,9 @@ const atlasCode = (bytes: number): Promise<string> =>
     fill(letter: string) { return this.text = letter.repeat(1_048_000) }
     read() { return this.text }
     places() { return 1 }
-  }`).then((code) => `${code}//${'€'.repeat(Math.floor((bytes - Buffer.byteLength(code) - 2) / 3))}`)
+  }`).then(
+    (code) => `${code}//${'€'.repeat(Math.floor((bytes - Buffer.byteLength(code) - 2) / 3))}`
+  )
 
 const atlas = (node: HalleyNode, idempotencyKey?: string) =>
   node.object<Atlas>('atlas', 'world', idempotencyKey === undefined ? {} : { idempotencyKey })
@@ -31,7 +33,8 @@ async function keysOf(node: HalleyNode, into?: HalleyNode): Promise<string[]> {
   const keys: string[] = []
   for (let page = await node.ordered.export(); ; page = await node.ordered.export(page.next)) {
     keys.push(...page.objects.map(({ key }) => key))
-    for (const object of page.objects) await into?.ordered.import(object.key, object.versions, object)
+    for (const object of page.objects)
+      await into?.ordered.import(object.key, object.versions, object)
     if (page.next === undefined) return keys
   }
 }
@@ -48,7 +51,10 @@ test('a class of 4 MiB with a state of 1 MiB works on three nodes, and survives 
   const filled = (letter: string) => letter.repeat(1_048_000)
   for (const [index, node] of nodes.all.entries())
     assert.ok((await atlas(node, `key ${index}`).fill(`${index}`)) === filled(`${index}`))
-  assert.ok((await atlas(nodes.at('b'), 'key 0').fill('0')) === filled('0'), 'a retry gets its first answer')
+  assert.ok(
+    (await atlas(nodes.at('b'), 'key 0').fill('0')) === filled('0'),
+    'a retry gets its first answer'
+  )
   for (const node of nodes.all) {
     for await (const { value } of atlas(node).read.watch()) {
       assert.ok(value === filled('2'))
@@ -75,6 +81,11 @@ test('a class of 4 MiB with a state of 1 MiB works on three nodes, and survives 
 test('a class above 1 MiB is refused while a stranger could have to run it', async () => {
   const code = await atlasCode(CLASS_BYTES + 3)
   const deploy = (parts: object) =>
-    new NodeClasses({ cache: { read: () => undefined }, ...parts } as never).api.deploy('atlas', { code })
-  await assert.rejects(deploy({ isPrivate: false }), { code: 'CODE_TOO_LARGE', message: /without a secret/ })
+    new NodeClasses({ cache: { read: () => undefined }, ...parts } as never).api.deploy('atlas', {
+      code
+    })
+  await assert.rejects(deploy({ isPrivate: false }), {
+    code: 'CODE_TOO_LARGE',
+    message: /without a secret/
+  })
 })

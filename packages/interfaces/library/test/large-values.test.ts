@@ -48,7 +48,8 @@ test('values of up to 1 MiB are stored at three nodes and read through any of th
     await cluster
       .member(0)
       .client.put('k', { value, context: (await cluster.member(0).client.get('k')).context })
-    for (const at of [0, 1, 2]) assert.ok(same((await cluster.member(at).client.get('k')).value, value))
+    for (const at of [0, 1, 2])
+      assert.ok(same((await cluster.member(at).client.get('k')).value, value))
   }
   const text = 'x'.repeat(1024 * 1024)
   await cluster.member(1).client.set('text', text)
@@ -65,7 +66,8 @@ test('four concurrent values of 1 MiB are kept, and one value replaces them', as
   const { client } = cluster.member(0)
   const sizes = [0, 1, 2, 3].map((less) => PLAIN_VALUE_BYTES - less)
   const absent = await client.get('k')
-  const putBeside = (size: number) => client.put('k', { value: bytesOf(size), context: absent.context })
+  const putBeside = (size: number) =>
+    client.put('k', { value: bytesOf(size), context: absent.context })
   for (const size of sizes) await putBeside(size)
   const { siblings = [], context } = await client.get('k')
   assert.deepEqual(
@@ -115,6 +117,8 @@ test('an import takes as many versions as an export can have', async () => {
   const { client } = cluster.member(0)
   const versions = (length: number) => Array.from({ length }, (_, value) => ({ value }))
   await client.restore('k', versions(RECORD_SIBLINGS))
-  await assert.rejects(client.restore('k', versions(RECORD_SIBLINGS + 1)), { code: 'REQUEST_INVALID' })
+  await assert.rejects(client.restore('k', versions(RECORD_SIBLINGS + 1)), {
+    code: 'REQUEST_INVALID'
+  })
   assert.equal((await client.get('k')).siblings?.length, RECORD_SIBLINGS)
 })

@@ -13,7 +13,8 @@ function program(name: string, characters: number): string {
     `  add${at}(item) { const all = this.lists[item.kind] ?? []; if (all.length < ${at}) all.push({ ...item }); return all },\n`
   const end = `  onPut() { comet.${name}() } }`
   let code = 'export default { lists: {},\n'
-  for (let at = 0; code.length + method(at).length + end.length <= characters; at++) code += method(at)
+  for (let at = 0; code.length + method(at).length + end.length <= characters; at++)
+    code += method(at)
   return code.padEnd(characters - end.length) + end
 }
 
@@ -23,7 +24,9 @@ const messagesOf = ({ warnings = [] }: { warnings?: readonly { message: string }
 test('a program of 64 KiB is checked whole, whatever the node has checked before', async () => {
   const { put } = new Linter().around({ put: write, deploy: write })
   const names = Array.from({ length: 12 }, (_, at) => `v${at}`)
-  const results = await Promise.all(names.map((name) => put('key', { code: program(name, 65_536), address })))
+  const results = await Promise.all(
+    names.map((name) => put('key', { code: program(name, 65_536), address }))
+  )
   assert.deepEqual(
     results.map(messagesOf),
     names.map((name) => [`comet.${name} does not exist`])
@@ -32,7 +35,8 @@ test('a program of 64 KiB is checked whole, whatever the node has checked before
 
 test('larger code is stored, and its result says that it was not checked. A source map counts only above 512 KiB', async () => {
   const { put } = new Linter().around({ put: write, deploy: write })
-  const mapped = (length: number) => `${program('v', 1_000)}\n//# sourceMappingURL=${'a'.repeat(length)}\n`
+  const mapped = (length: number) =>
+    `${program('v', 1_000)}\n//# sourceMappingURL=${'a'.repeat(length)}\n`
   for (const code of [program('v', 65_537), mapped(524_288)]) {
     const result = await put('key', { code, address })
     assert.deepEqual(result.versions, ['a:1'])
@@ -60,8 +64,13 @@ test('during a flood, the event loop turns between any two checks, and the clien
   const counter = turnCounter(t)
   const ended = new Map<number, string>()
   const start = (name: string, from: string) =>
-    put('key', { code: program(name, 2_000), address: from }).then(() => ended.set(counter.turns, name))
-  await Promise.all([...['a', 'b', 'c'].map((name) => start(name, address)), start('other', '198.51.100.1')])
+    put('key', { code: program(name, 2_000), address: from }).then(() =>
+      ended.set(counter.turns, name)
+    )
+  await Promise.all([
+    ...['a', 'b', 'c'].map((name) => start(name, address)),
+    start('other', '198.51.100.1')
+  ])
   assert.deepEqual([...ended.values()], ['a', 'other', 'b', 'c'])
 })
 
@@ -96,6 +105,8 @@ test('a write that fails keeps its error', async () => {
 test('a deploy warns of a counter of gets', async (t) => {
   t.mock.method(console, 'warn', () => {})
   const { deploy } = new Linter().around({ put: write, deploy: write })
-  const { warnings } = await deploy('k', { code: 'export default { n: 0, onGet() { return ++this.n } }' })
+  const { warnings } = await deploy('k', {
+    code: 'export default { n: 0, onGet() { return ++this.n } }'
+  })
   assert.match(JSON.stringify(warnings), /CONFLICT/)
 })

@@ -32,7 +32,10 @@ test('a credential is found wherever services want it', () => {
     [{ headers: { 'X-Api-Key': 'hunter2' } }, 'hunter2'],
     [{ headers: { 'X-Shop': 'a1b2c3d4e5f6g7h8' } }, 'a1b2c3d4e5f6g7h8'],
     [{ url: `${BASE}/hooks/kQzPwXrTnVbLmJhGfDsAyUeC` }, 'kQzPwXrTnVbLmJhGfDsAyUeC'],
-    [{ url: `${BASE}/bot123456:AAHdqTcvCH1vGWJxfSeofSAs0K5PALDsaw/` }, 'AAHdqTcvCH1vGWJxfSeofSAs0K5PALDsaw'],
+    [
+      { url: `${BASE}/bot123456:AAHdqTcvCH1vGWJxfSeofSAs0K5PALDsaw/` },
+      'AAHdqTcvCH1vGWJxfSeofSAs0K5PALDsaw'
+    ],
     [{ url: `${BASE}/hook?sig=${KEY}` }, KEY, KEY.replace('+', ' ')],
     [{ url: `${BASE}/hook?s=q83vEjRW%2beJCrz%2f8SNFZ4kA%3d%3d` }, KEY, encodeURIComponent(KEY)],
     [{ url: `${BASE}/hook?apiKey=opensesame` }, 'opensesame'],
@@ -65,7 +68,10 @@ test('a credential is masked however it is escaped or encoded', async () => {
       fc.array(fc.constantFrom(...escapes), { maxLength: 3 }),
       (key, encoding, steps) => {
         const echo = steps.reduce((text, step) => step(text), Buffer.from(key).toString(encoding))
-        assert.equal(maskOf({ headers: { 'x-key': key } })(`a%20b <${echo}> \\n`), 'a%20b <***> \\n')
+        assert.equal(
+          maskOf({ headers: { 'x-key': key } })(`a%20b <${echo}> \\n`),
+          'a%20b <***> \\n'
+        )
       }
     ),
     { seed: 1, numRuns: 300 }
@@ -130,7 +136,8 @@ test('all else arrives as it was sent', async () => {
 
 test('a body that arrives in chunks is masked as the whole would be', async () => {
   const mask = new Mask([KEY])
-  const escaped = (text: string) => text.replace(/./g, (one) => `%${one.charCodeAt(0).toString(16)}`)
+  const escaped = (text: string) =>
+    text.replace(/./g, (one) => `%${one.charCodeAt(0).toString(16)}`)
   const spellings = [
     ...[KEY, base64(KEY), Buffer.from(KEY).toString('hex'), escaped(KEY), escaped(escaped(KEY))],
     KEY.replace(/./g, (one) => `\\u00${one.charCodeAt(0).toString(16)}`),
@@ -145,7 +152,11 @@ test('a body that arrives in chunks is masked as the whole would be', async () =
   const merged = (body: Buffer) => body.toString('latin1').replace(/\*{3,}/g, '***')
   await fc.assert(
     fc.property(fc.array(piece, { maxLength: 4 }), sizes, (pieces, lengths) => {
-      const [body, stream, parts] = [Buffer.from(pieces.join('')), new StreamMask(mask), [] as Buffer[]]
+      const [body, stream, parts] = [
+        Buffer.from(pieces.join('')),
+        new StreamMask(mask),
+        [] as Buffer[]
+      ]
       for (let at = 0, turn = 0; at < body.length; turn++) {
         const end = at + lengths[turn % lengths.length]!
         parts.push(stream.push(body.subarray(at, end)))

@@ -46,13 +46,18 @@ test('a ring with a member down', async (t) => {
       }
       await nodes.start('ab')
       assert.equal(programs().readByAll, OLDEST_PEER.forms)
-      const { value } = await eventually(() => nodes.at('a').classes.call('kinds', 'k', 'of', [undefined, 1]))
+      const { value } = await eventually(() =>
+        nodes.at('a').classes.call('kinds', 'k', 'of', [undefined, 1])
+      )
       assert.deepEqual(value, ['undefined', 1])
     })
 
   await t.test('the member counts with its new version when it returns', async () => {
     await nodes.start('c')
-    await until(() => programs().others.every(({ forms }) => forms === OWN_LEVEL), 'the member to be met')
+    await until(
+      () => programs().others.every(({ forms }) => forms === OWN_LEVEL),
+      'the member to be met'
+    )
   })
 })
 
@@ -67,7 +72,10 @@ test('an outdated node is refused, and the log and the health say what to do', a
     joinTimeoutMs: 100
   })
   t.after(() => old.stop())
-  const logged = await until(() => lines.find((line) => line.startsWith('node-refused')), 'the refusal')
+  const logged = await until(
+    () => lines.find((line) => line.startsWith('node-refused')),
+    'the refusal'
+  )
   const { warnings } = await node.health()
   for (const text of [logged, warnings.join('\n')])
     assert.match(text, new RegExp(`${old.self} .* ${RegExp.escape(REFUSAL)}`))

@@ -5,7 +5,12 @@ import { NODE_DEFAULTS, Node, type NodeOptions } from '@halley/cores'
 import { Client, Counters, Logs, Operators } from '@halley/local-client'
 import { actorOfStart, DEFAULT_QUORUM, FRAME_BYTES, formatPeerVersion } from '@halley/model'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
-import { createMemoryDisk, createMemoryStorage, type MemoryDisk, type MemoryStorage } from '@halley/storage'
+import {
+  createMemoryDisk,
+  createMemoryStorage,
+  type MemoryDisk,
+  type MemoryStorage
+} from '@halley/storage'
 import { createMemoryNetwork, type MemoryHub } from '../../../dht/network/test/memory.ts'
 import { isSigned } from '../src/auth/signatures.ts'
 import { GetCache } from '../src/driver/caches/get-cache.ts'
@@ -83,7 +88,11 @@ export function createCluster(
       boot: 4_096 * ++boots,
       secret: id,
       sources: diskSources(storage),
-      options: { ...NODE_DEFAULTS, ...PATIENT, ...(typeof tuning === 'function' ? tuning(at) : tuning) },
+      options: {
+        ...NODE_DEFAULTS,
+        ...PATIENT,
+        ...(typeof tuning === 'function' ? tuning(at) : tuning)
+      },
       verifier: { isSigned, isOwnCluster: () => false }
     })
     const counters = new Counters()

@@ -48,7 +48,9 @@ test('a visitor of a single node demands only the numbers that it has named', as
     assert.equal((await visitor.get(visitor.id)).value, 1)
   }
   for (const named of [{ w: 2 }, { n: 3, r: 1 }])
-    await assert.rejects((await visit(named)).put('key', { value: 1 }), { code: 'WRITE_QUORUM_UNMET' })
+    await assert.rejects((await visit(named)).put('key', { value: 1 }), {
+      code: 'WRITE_QUORUM_UNMET'
+    })
 })
 
 test('a bootstrap node without its folder rejoins its network, with a newcomer', async (t) => {
@@ -139,7 +141,10 @@ test('a node that only the others name recovers their group, and a stranger is t
   await until(async () => (await group())?.members.length === 3)
   await Promise.all([first.stop(), third.stop()])
   await until(async () => (await group())?.state === 'lost')
-  await assert.rejects(stranger.ordered.recover(), { code: 'NOT_A_HOME', message: /--allow-export/ })
+  await assert.rejects(stranger.ordered.recover(), {
+    code: 'NOT_A_HOME',
+    message: /--allow-export/
+  })
   assert.equal((await operator.ordered.recover()).groups.length, 1)
   assert.equal((await survivor.ordered.get('key')).value, 1)
 })

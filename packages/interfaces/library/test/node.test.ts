@@ -110,7 +110,9 @@ test('what a node cannot start with is refused with a code', async () => {
   await assert.rejects(createNode({ placement: 'star' }), { code: 'PLACEMENT_INVALID' })
   await assert.rejects(createNode({ weight: 2 }), { code: 'PLACEMENT_INVALID' })
   await assert.rejects(createNode({ placement: 'ring', weight: 0 }), { code: 'PLACEMENT_INVALID' })
-  await assert.rejects(createNode({ placement: 'ring', zone: 'two words' }), { code: 'PLACEMENT_INVALID' })
+  await assert.rejects(createNode({ placement: 'ring', zone: 'two words' }), {
+    code: 'PLACEMENT_INVALID'
+  })
   await assert.rejects(createNode({ tuning: { partitions: 100 } }), { code: 'TUNING_INVALID' })
   await assert.rejects(createNode({ tuning: { replicaTimeoutMs: -1 } }), { code: 'TUNING_INVALID' })
   await assert.rejects(createNode({ tuning: { outageMs: -1 } }), { message: /at least 0/ })

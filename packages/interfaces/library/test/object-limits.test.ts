@@ -76,7 +76,9 @@ test('the coordinator applies its own limits, whatever the node that was asked a
     limits: { ...OBJECT_LIMITS, codeBytes: 1_000, stateBytes: 1_000 }
   })
   const { client } = cluster.member(0)
-  await assert.rejects(client.deploy('k', { code: padded(CODE, 1_001) }), { code: 'CODE_TOO_LARGE' })
+  await assert.rejects(client.deploy('k', { code: padded(CODE, 1_001) }), {
+    code: 'CODE_TOO_LARGE'
+  })
   await assert.rejects(client.put('k', { code: CODE, value: { text: 'x'.repeat(1_000) } }), {
     code: 'VALUE_TOO_LARGE'
   })
@@ -88,6 +90,11 @@ test('the coordinator applies its own limits, whatever the node that was asked a
 })
 
 test('limits that nodes cannot keep are refused at the start', async () => {
-  for (const limits of [{ stateBytes: 1_048_577 }, { instructions: 0 }, { codeBytes: 1.5 }, { steps: 1 }])
+  for (const limits of [
+    { stateBytes: 1_048_577 },
+    { instructions: 0 },
+    { codeBytes: 1.5 },
+    { steps: 1 }
+  ])
     await assert.rejects(createNode({ limits } as CreateNodeOptions), { code: 'TUNING_INVALID' })
 })

@@ -28,7 +28,8 @@ async function withOddNode(t: TestContext, odd: Partial<NodeOptions>, count: num
 
 const ODD: Record<string, Partial<NodeOptions> & { prepare?: (cluster: Cluster) => void }> = {
   'another quorum': {
-    prepare: (cluster) => cluster.member(0).driver.feed({ type: 'cluster.misfit', reason: 'N is 1 here' })
+    prepare: (cluster) =>
+      cluster.member(0).driver.feed({ type: 'cluster.misfit', reason: 'N is 1 here' })
   },
   'lower limits': { limits: { ...OBJECT_LIMITS, stateBytes: 1_000, codeBytes: 50 } },
   'little storage': { storageBytes: 100 },
@@ -49,7 +50,9 @@ for (const [what, { prepare, ...odd }] of Object.entries(ODD))
         await client.put(key, { value: LARGE, ifMatch: (await client.get(key)).context })
         await client.delete(key)
         await client.put(key, { code: COUNTER })
-        await Promise.all([LARGE, 1, LARGE, 2].map((value) => client.put(key, { value, update: true })))
+        await Promise.all(
+          [LARGE, 1, LARGE, 2].map((value) => client.put(key, { value, update: true }))
+        )
         const { value, siblings } = await client.get(key)
         assert.deepEqual([value, siblings], [4, undefined])
         await client.delete(key)
@@ -61,10 +64,13 @@ for (const [what, { prepare, ...odd }] of Object.entries(ODD))
       prepare?.(cluster)
       for (const [round, key] of keys.entries()) {
         const puts = Array.from({ length: 12 }, (_, at) => {
-          const object = (at + round) % 2 === 0 ? { value: { at, LARGE }, code: COUNTER } : { value: at }
+          const object =
+            (at + round) % 2 === 0 ? { value: { at, LARGE }, code: COUNTER } : { value: at }
           return cluster.member(at % 3).client.put(key, { ...object, ifAbsent: true })
         })
-        const ends = (await Promise.allSettled(puts)).map((end) => ('reason' in end ? end.reason.code : 'ok'))
+        const ends = (await Promise.allSettled(puts)).map((end) =>
+          'reason' in end ? end.reason.code : 'ok'
+        )
         assert.deepEqual(ends.sort(), [...Array(11).fill('PRECONDITION_FAILED'), 'ok'])
       }
     })

@@ -14,7 +14,8 @@ function malformed({ context, siblings }: ObjectRecord): ObjectRecord {
 /** Writes the record to all nodes, as a peer does. */
 async function plant(cluster: Cluster, planted: ObjectRecord): Promise<void> {
   const frame = encodeMessage({ type: 'write', id: 1, key: 'k', record: planted })
-  for (const at of [0, 1, 2]) cluster.member(at).driver.events.onFrame(`node-${(at + 1) % 3}`, frame)
+  for (const at of [0, 1, 2])
+    cluster.member(at).driver.events.onFrame(`node-${(at + 1) % 3}`, frame)
   while (
     !(
       await cluster

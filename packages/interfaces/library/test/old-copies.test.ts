@@ -23,7 +23,12 @@ async function count(
   then?: (node: HalleyNode) => Promise<unknown>
 ) {
   const events: string[] = []
-  const node = await createNode({ data, ...ALONE, ...options, log: ({ event }) => events.push(event) })
+  const node = await createNode({
+    data,
+    ...ALONE,
+    ...options,
+    log: ({ event }) => events.push(event)
+  })
   try {
     if (!(await node.inspect('gets')).versions.length) await node.put('gets', { code: GETS })
     const { value } = await node.get('gets')
@@ -57,7 +62,11 @@ test('a backup or a copy begins without local, once, and the log says so', async
     (space) => storage.read(space, keyBytes('gets')) as Uint8Array
   )
   await storage.close()
-  assert.deepEqual(entry?.held, bytesByOwner(readCopy(record!).record, local!), 'the freed space is counted')
+  assert.deepEqual(
+    entry?.held,
+    bytesByOwner(readCopy(record!).record, local!),
+    'the freed space is counted'
+  )
   assert.deepEqual(await count(at('copy')), [1, false])
 })
 

@@ -16,8 +16,11 @@ test('a single node with one copy and otherwise default options serves, and keep
     const node = await createNode({ data: nodes.folderOf('a'), n: 1 })
     try {
       await eventually(() => node.ordered.deploy('tickets', { code: TICKETS }))
-      return (await eventually(() => node.ordered.put('tickets', { value: 0, idempotencyKey, update: true })))
-        .value
+      return (
+        await eventually(() =>
+          node.ordered.put('tickets', { value: 0, idempotencyKey, update: true })
+        )
+      ).value
     } finally {
       await node.stop()
     }
@@ -84,7 +87,9 @@ for (const placement of ['xor', 'ring'] as const)
     await nodes.start('b', { ...IMPATIENT, bootstrap })
     await nodes.start('d', IMPATIENT)
     const get = (name: string) => nodes.at(name).ordered.get('tickets')
-    await Promise.all([...'bd'].map((name) => assert.rejects(get(name), { code: 'FOUNDER_UNREACHABLE' })))
+    await Promise.all(
+      [...'bd'].map((name) => assert.rejects(get(name), { code: 'FOUNDER_UNREACHABLE' }))
+    )
   })
 
 test('the first node of a ring rejoins it after the loss of its folder, with its newcomer', async () => {
@@ -98,15 +103,21 @@ test('the first node of a ring rejoins it after the loss of its folder, with its
   await nodes.start('e', { bootstrap: listen })
   await nodes.start('bc', { bootstrap: listen })
   await eventually(() => nodes.at('e').put('young', { value: 2 }))
-  const sees = async (name: string, key: string) => (await eventually(() => nodes.at(name).get(key))).found
-  await until(async () => (await sees('e', 'old')) && (await sees('b', 'young')), 'both sides to be one')
+  const sees = async (name: string, key: string) =>
+    (await eventually(() => nodes.at(name).get(key))).found
+  await until(
+    async () => (await sees('e', 'old')) && (await sees('b', 'young')),
+    'both sides to be one'
+  )
 })
 
 test('two members that stop in turn leave their group a majority', async () => {
   await using nodes = new Nodes({ tuning: { orderedGroups: 1 } })
   await nodes.start('abcd')
   await nodes.found()
-  const [first, second, third] = (await nodes.whole())[0]!.members.map(({ node }) => nodes.nameOf(node))
+  const [first, second, third] = (await nodes.whole())[0]!.members.map(({ node }) =>
+    nodes.nameOf(node)
+  )
   await nodes.stop(first)
   await nodes.stop(second)
   assert.equal(await nodes.draw(third!), 1)
@@ -193,7 +204,9 @@ test('requests that wait for a majority leave room for always-writable objects',
   await nodes.found(2)
   await nodes.stop('b')
   const node = nodes.at('a')
-  const waiting = Array.from({ length: 5 }, () => node.ordered.get('tickets').catch(({ code }) => code))
+  const waiting = Array.from({ length: 5 }, () =>
+    node.ordered.get('tickets').catch(({ code }) => code)
+  )
   assert.equal(await Promise.race(waiting), 'BUSY')
   await node.put('plain', { value: 1 })
   await nodes.start('b')
@@ -204,10 +217,9 @@ test('`leave` returns only when the node is replaced, so a member may fail at on
   await using nodes = new Nodes({ placement: 'ring' })
   await nodes.start('abcd')
   await nodes.found()
-  const [leaver, failing] = (await nodes.at('a').ordered.lookup('tickets')).map((id) => nodes.nameOf(id)) as [
-    string,
-    string
-  ]
+  const [leaver, failing] = (await nodes.at('a').ordered.lookup('tickets')).map((id) =>
+    nodes.nameOf(id)
+  ) as [string, string]
   assert.equal(await nodes.draw(leaver, 'before'), 1)
   await nodes.at(leaver).leave()
   await nodes.stop([leaver, failing])
@@ -256,7 +268,8 @@ test('values of 1 MiB reach newcomers by snapshot, and outlive all the first mem
   const values = [...'xyz'].map((letter) => letter.repeat(2 ** 20))
   await nodes.start('abc')
   await nodes.found()
-  for (const [at, value] of values.entries()) await nodes.at('b').ordered.put(`large ${at}`, { value })
+  for (const [at, value] of values.entries())
+    await nodes.at('b').ordered.put(`large ${at}`, { value })
   for (const [old, fresh] of ['ad', 'be', 'cf'] as [string, string, string]) {
     await nodes.stop(old as string)
     await rm(nodes.folderOf(old as string), { recursive: true })

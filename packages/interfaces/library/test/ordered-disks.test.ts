@@ -122,7 +122,8 @@ test('a node on its backup resumes a webhook with the same id, and still sends m
     onAnswer({ status }) { if (status) comet.send('sender').note(status) },
     onMessage({ args }) { this.notes.push(...args) }
   }`
-  const notes = async () => ((await nodes.at('a').ordered.get('sender')).value as { notes: unknown[] }).notes
+  const notes = async () =>
+    ((await nodes.at('a').ordered.get('sender')).value as { notes: unknown[] }).notes
   await nodes.at('a').ordered.put('sender', { code })
   await until(async () => ids.size > 0 && (await notes()).length > 0)
   const restore = await backup(nodes, 'a')
@@ -147,7 +148,8 @@ test('copies that are taken at different moments have the objects and the outbox
   }`
   const keys = [...'uvwxyz']
   for (const key of keys) await ordered.deploy(key, { code })
-  const transfer = () => Promise.all(keys.map((key) => ordered.put(key, { value: 'u', update: true })))
+  const transfer = () =>
+    Promise.all(keys.map((key) => ordered.put(key, { value: 'u', update: true })))
   // The pause of an import keeps the first messages in their outboxes.
   const pause = await ordered.cut({ isImport: true, leaseMs: 600_000 })
   await transfer()

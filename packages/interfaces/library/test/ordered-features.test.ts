@@ -7,7 +7,11 @@ import type { ExportedObject, ObjectStore } from '../src/index.ts'
 import { Nodes, TICKETS } from './ordered-nodes.ts'
 
 const nodes = new Nodes({ tuning: { orderedGroups: 4 } })
-const [a, b, c] = [...'abc'].map((name) => () => nodes.at(name).ordered) as unknown as [Space, Space, Space]
+const [a, b, c] = [...'abc'].map((name) => () => nodes.at(name).ordered) as unknown as [
+  Space,
+  Space,
+  Space
+]
 type Space = () => ObjectStore
 
 before(async () => {
@@ -25,7 +29,9 @@ test('the two key spaces share neither objects nor contexts', async () => {
     [(await nodes.at('c').get('both')).value, (await c().get('both')).value],
     ['plain', 'ordered']
   )
-  await assert.rejects(c().put('both', { value: 1, context: plain.context }), { code: 'CONTEXT_INVALID' })
+  await assert.rejects(c().put('both', { value: 1, context: plain.context }), {
+    code: 'CONTEXT_INVALID'
+  })
   await assert.rejects(nodes.at('c').put('both', { value: 1, context: ordered.context }), {
     code: 'CONTEXT_INVALID'
   })
@@ -35,7 +41,9 @@ test('the two key spaces share neither objects nor contexts', async () => {
 test('of clients at all nodes at once, each gets a number of its own, and one meets a condition', async () => {
   await a().put('numbers', { code: TICKETS })
   const spaces = [1, 2, 3].flatMap(() => nodes.all.map(({ ordered }) => ordered))
-  const drawn = await Promise.all(spaces.map((space) => space.put('numbers', { value: 0, update: true })))
+  const drawn = await Promise.all(
+    spaces.map((space) => space.put('numbers', { value: 0, update: true }))
+  )
   assert.deepEqual(
     drawn.toSorted((x, y) => Number(x.revision) - Number(y.revision)).map(({ value }) => value),
     spaces.map((_, at) => at + 1)
@@ -49,7 +57,10 @@ test('of clients at all nodes at once, each gets a number of its own, and one me
         )
       )
     )
-    assert.deepEqual(outcomes.toSorted(), [...spaces.slice(1).map(() => 'PRECONDITION_FAILED'), 'won'])
+    assert.deepEqual(outcomes.toSorted(), [
+      ...spaces.slice(1).map(() => 'PRECONDITION_FAILED'),
+      'won'
+    ])
     assert.equal((await a().get('seat')).value, outcomes.indexOf('won'))
   }
   await race({ ifAbsent: true })
@@ -63,7 +74,9 @@ test('a stale context is a conflict, and revisions grow across a deletion', asyn
   await assert.rejects(c().delete('doc', { context: first.context }), { code: 'CONFLICT' })
   const deleted = await c().delete('doc')
   await assert.rejects(a().put('doc', { value: 4, update: true }), { code: 'NOT_FOUND' })
-  await assert.rejects(a().put('doc', { value: 4, ifMatch: second.context }), { code: 'PRECONDITION_FAILED' })
+  await assert.rejects(a().put('doc', { value: 4, ifMatch: second.context }), {
+    code: 'PRECONDITION_FAILED'
+  })
   const again = await a().set('doc', 5)
   const revisions = [first, second, deleted, again].map(({ revision }) => Number(revision))
   assert.ok(
@@ -76,10 +89,16 @@ test('a stale context is a conflict, and revisions grow across a deletion', asyn
 
 test('one id takes effect once through all nodes, and a refusal stays a refusal', async () => {
   const answers = await Promise.all([...'abcd'].map((name) => nodes.draw(name, 'first')))
-  assert.deepEqual([...answers, await nodes.draw('b'), await nodes.draw('c', 'first')], [1, 1, 1, 1, 2, 1])
-  await assert.rejects(b().put('tickets', { value: 'other', idempotencyKey: 'first', update: true }), {
-    code: 'IDEMPOTENCY_KEY_REUSED'
-  })
+  assert.deepEqual(
+    [...answers, await nodes.draw('b'), await nodes.draw('c', 'first')],
+    [1, 1, 1, 1, 2, 1]
+  )
+  await assert.rejects(
+    b().put('tickets', { value: 'other', idempotencyKey: 'first', update: true }),
+    {
+      code: 'IDEMPOTENCY_KEY_REUSED'
+    }
+  )
   const late = { value: 1, update: true, idempotencyKey: 'late' }
   await assert.rejects(a().put('latecomer', late), { code: 'NOT_FOUND' })
   await a().put('latecomer', { value: 0 })
@@ -136,12 +155,17 @@ test('a deploy keeps the state, and its dry run writes nothing', async () => {
   assert.equal((await c().get('app', { pin })).value, 10)
   await assert.rejects(c().get('app', { pin: '0'.repeat(64) }), { code: 'PIN_MISMATCH' })
   assert.equal((await b().source('app'))[0]?.source, code)
-  assert.equal(nodes.at(nodes.nameOf(coordinator)).ordered.logs('app').lines.at(-1)?.text, 'upgraded')
+  assert.equal(
+    nodes.at(nodes.nameOf(coordinator)).ordered.logs('app').lines.at(-1)?.text,
+    'upgraded'
+  )
   assert.equal((await b().lookup('app')).length, 3)
 })
 
 test('what cannot be ordered is refused with its alternative, and stores nothing', async () => {
-  const onPut = (body: string) => ({ code: `export default { async onPut() { ${body} }, onTimer() {} }` })
+  const onPut = (body: string) => ({
+    code: `export default { async onPut() { ${body} }, onTimer() {} }`
+  })
   const refusals = [
     [onPut('local.x = 1'), /Keep the data in `this`/],
     [onPut("comet.setTimer('t', { every: 60000, on: 'replica' })"), /Leave out on: 'replica'/],
@@ -172,7 +196,9 @@ test('a lost lock is not renewed, whether it was deleted or has expired', async 
   const { context: expired } = await a().put('lock', { value: 'Ann', ttl: 1 })
   await until(async () => !(await b().get('lock')).found, 'the lock has expired')
   for (const context of [deleted, expired]) {
-    await assert.rejects(c().put('lock', { value: 'Ann', ifMatch: context }), { code: 'PRECONDITION_FAILED' })
+    await assert.rejects(c().put('lock', { value: 'Ann', ifMatch: context }), {
+      code: 'PRECONDITION_FAILED'
+    })
     await assert.rejects(c().put('lock', { value: 'Ann', context }), { code: 'CONFLICT' })
   }
 })
@@ -212,13 +238,21 @@ test('pages list the keys of all groups in the order of their bytes', async () =
     '\u{10ffff}',
     'z'.repeat(200)
   ]
-  const keys = ends.map((end) => `list${end}`).sort((x, y) => Buffer.compare(Buffer.from(x), Buffer.from(y)))
-  await Promise.all([...keys, 'lis', 'lisu', 'list deleted'].map((key) => a().put(key, { value: key })))
+  const keys = ends
+    .map((end) => `list${end}`)
+    .sort((x, y) => Buffer.compare(Buffer.from(x), Buffer.from(y)))
+  await Promise.all(
+    [...keys, 'lis', 'lisu', 'list deleted'].map((key) => a().put(key, { value: key }))
+  )
   await a().delete('list deleted')
   for (const limit of [1, 4, 1_000]) {
     const listed: string[] = []
     for (let after: string | undefined, isOver = false; !isOver; isOver = after === undefined) {
-      const page = await b().keys({ prefix: 'list', limit, ...(after === undefined ? {} : { after }) })
+      const page = await b().keys({
+        prefix: 'list',
+        limit,
+        ...(after === undefined ? {} : { after })
+      })
       assert.ok(page.keys.length <= limit)
       listed.push(...page.keys.map(({ key }) => key))
       after = page.next
@@ -236,12 +270,14 @@ async function exportOf(space: ObjectStore): Promise<ExportedObject[]> {
   const objects: ExportedObject[] = []
   for (let page = await space.export(); ; page = await space.export(page.next)) {
     objects.push(...page.objects)
-    if (page.next === undefined) return objects.sort((x, y) => Number(x.key > y.key) - Number(x.key < y.key))
+    if (page.next === undefined)
+      return objects.sort((x, y) => Number(x.key > y.key) - Number(x.key < y.key))
   }
 }
 
 test('an export brings state, code, timers and lifetimes into another cluster', async () => {
-  const timed = "export default { onPut() { comet.setTimer('t', { after: 3600000 }) }, onTimer() {} }"
+  const timed =
+    "export default { onPut() { comet.setTimer('t', { after: 3600000 }) }, onTimer() {} }"
   await a().put('timed', { code: timed, ttl: '8h' })
   const objects = await exportOf(b())
   const { keys } = await c().keys({ limit: 1_000 })

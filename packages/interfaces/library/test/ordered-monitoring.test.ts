@@ -13,7 +13,10 @@ test('a node that is no member sees that a group has lost all members, and that 
   await nodes.start('ab')
   await nodes.found(1)
   const [first] = await nodes.at('a').lookup('ordered group 0')
-  await until(async () => (await nodes.at('a').ordered.groups())[0]?.leader === first, 'the final leader')
+  await until(
+    async () => (await nodes.at('a').ordered.groups())[0]?.leader === first,
+    'the final leader'
+  )
   await nodes.whole(1)
   const member = nodes.nameOf(first)
   const survivor = nodes.at(member === 'a' ? 'b' : 'a')
@@ -42,7 +45,11 @@ test('among many nodes, a change starts a poll only if it can have cost a group 
   const pollsAfter = (hasGroups: boolean, count: number, down: number): boolean => {
     const monitor = new GroupsMonitor()
     const polls = (length: number, failed: number, now: number): boolean => {
-      const peers = Array.from({ length }, (_, at) => ({ id: `${at}`, up: at >= failed, connected: true }))
+      const peers = Array.from({ length }, (_, at) => ({
+        id: `${at}`,
+        up: at >= failed,
+        connected: true
+      }))
       return monitor.begins({ peers, quorum: { n: 3, r: 2, w: 2 } }, hasGroups, now)
     }
     monitor.polled([{ group: 0, state: 'serving', members: [], revision: 1, era: 0 }])
@@ -66,7 +73,9 @@ for (const [limit, counter] of [
     await nodes.found(1)
     const node = nodes.at('a')
     await node.ordered.set('first', 'x'.repeat(95_000))
-    await assert.rejects(node.ordered.set('second', 'x'.repeat(9_000)), { code: 'STORAGE_EXCEEDED' })
+    await assert.rejects(node.ordered.set('second', 'x'.repeat(9_000)), {
+      code: 'STORAGE_EXCEEDED'
+    })
     assert.equal(node.status().counters[counter], 1)
     await until(() => node.status().warnings.some((one) => one.startsWith(counter)), 'the warning')
     if (limit !== 'storageBytes') return
@@ -92,7 +101,8 @@ test('each call that fails counts once, also if it fails before it finds its cla
   await assert.rejects(node.classes.call('missing', 'one', 'add'), { code: 'CLASS_UNKNOWN' })
   await nodes.stop('bc')
   // The lease on the catalog ends meanwhile.
-  for (let call = 0; call < 6; call++) await assert.rejects(node.classes.call('counter', 'one', 'add'))
+  for (let call = 0; call < 6; call++)
+    await assert.rejects(node.classes.call('counter', 'one', 'add'))
   assert.deepEqual(
     counts(),
     before.map((count) => count + 7)

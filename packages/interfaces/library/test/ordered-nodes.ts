@@ -6,7 +6,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openLmdbStorage } from '@halley/storage'
 import { eventually, LIMIT_MS, until } from '../../../../test/support/wait.ts'
-import { type CreateNodeOptions, createNode, type GroupView, type HalleyNode } from '../src/index.ts'
+import {
+  type CreateNodeOptions,
+  createNode,
+  type GroupView,
+  type HalleyNode
+} from '../src/index.ts'
 
 /** Each put draws the next number. */
 export const TICKETS =
@@ -34,7 +39,8 @@ export async function damage(folder: string): Promise<void> {
   const file = join(folder, 'halley.mdb')
   const content = await readFile(file)
   assert.ok(content.includes(PRECIOUS))
-  for (let at = content.indexOf(PRECIOUS); at >= 0; at = content.indexOf(PRECIOUS)) content[at]! ^= 1
+  for (let at = content.indexOf(PRECIOUS); at >= 0; at = content.indexOf(PRECIOUS))
+    content[at]! ^= 1
   await writeFile(file, content)
 }
 
@@ -59,7 +65,10 @@ export class Nodes {
   }
 
   nameOf(id: string | undefined): string {
-    return [...this.#running].find(([, node]) => node.id === id)?.[0] ?? assert.fail(`${id} does not run`)
+    return (
+      [...this.#running].find(([, node]) => node.id === id)?.[0] ??
+      assert.fail(`${id} does not run`)
+    )
   }
 
   folderOf(name: string): string {
@@ -86,7 +95,10 @@ export class Nodes {
         tuning: { ...TUNING, ...this.#options.tuning, ...options.tuning }
       })
       this.#running.set(name, node)
-      await until(() => this.all.every((one) => one.status().peers >= this.all.length - 1), `${name} to join`)
+      await until(
+        () => this.all.every((one) => one.status().peers >= this.all.length - 1),
+        `${name} to join`
+      )
     }
   }
 
@@ -148,7 +160,8 @@ export class Nodes {
   /** The next number of the object `tickets`. */
   async draw(name: string, idempotencyKey?: string): Promise<unknown> {
     const options = idempotencyKey === undefined ? {} : { idempotencyKey }
-    return (await this.at(name).ordered.put('tickets', { value: 0, update: true, ...options })).value
+    return (await this.at(name).ordered.put('tickets', { value: 0, update: true, ...options }))
+      .value
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

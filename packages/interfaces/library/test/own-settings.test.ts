@@ -35,7 +35,10 @@ test('a coordinator without the operator’s key leaves the puts, gets and timer
 for (const how of ['a webhook', 'a fetch'])
   test(`a leader without the destination hands over for ${how}`, async (t) => {
     let requests = 0
-    const server = createServer((_, response) => response.end(String(++requests))).listen(0, '127.0.0.1')
+    const server = createServer((_, response) => response.end(String(++requests))).listen(
+      0,
+      '127.0.0.1'
+    )
     t.after(() => server.close().closeAllConnections())
     await once(server, 'listening')
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
@@ -52,7 +55,9 @@ for (const how of ['a webhook', 'a fetch'])
     }
     const node = nodes.at(odd)
     if (how === 'a webhook')
-      await node.ordered.put('k', { code: "export default { onPut () { comet.webhook('shop', {}) } }" })
+      await node.ordered.put('k', {
+        code: "export default { onPut () { comet.webhook('shop', {}) } }"
+      })
     else {
       const code = await classCode(
         `export default async function flow() { return (await fetch('${url}')).ok }`

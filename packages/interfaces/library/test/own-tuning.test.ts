@@ -17,13 +17,21 @@ const CALLER = `export default {
 
 /** The first `tuned` nodes have the tuning, and the very first coordinates the key. */
 async function network(t: TestContext, tuning: Partial<NodeOptions>, tuned = 1) {
-  const { id, client } = cluster(t, (at) => ({ isOpenNetwork: true, ...(at < tuned && tuning) })).member(0)
+  const { id, client } = cluster(t, (at) => ({
+    isOpenNetwork: true,
+    ...(at < tuned && tuning)
+  })).member(0)
   let key = 'k'
   while ((await client.inspect(key)).replicas[0]?.node !== id) key += '+'
   return { id, client, key }
 }
 
-for (const tuning of [{ operations: 1 }, { ownerOperations: 1 }, { operationsMs: 1e9 }, { chainMs: 1 }])
+for (const tuning of [
+  { operations: 1 },
+  { ownerOperations: 1 },
+  { operationsMs: 1e9 },
+  { chainMs: 1 }
+])
   test(`a home with ${JSON.stringify(tuning)} leaves a handler that calls to the next`, async (t) => {
     const { id, client, key } = await network(t, tuning)
     await client.put(key, { code: CALLER })

@@ -10,7 +10,9 @@ test('a node that lets a listing time out is asked again', async (t) => {
   await nodes.start('ab')
   const node = nodes.at('a')
   for (let at = 0; at < 300; at += 20)
-    await Promise.all(Array.from({ length: 20 }, (_, more) => node.put(`key ${at + more}`, { value: 1 })))
+    await Promise.all(
+      Array.from({ length: 20 }, (_, more) => node.put(`key ${at + more}`, { value: 1 }))
+    )
   const first = await node.export()
   const { receive } = Replication.prototype
   let dropped = 0
@@ -24,11 +26,17 @@ test('a node that lets a listing time out is asked again', async (t) => {
     }
   )
   const second = await node.export(first.next)
-  assert.deepEqual([dropped, second.silent, first.objects.length + second.objects.length], [1, [], 300])
+  assert.deepEqual(
+    [dropped, second.silent, first.objects.length + second.objects.length],
+    [1, [], 300]
+  )
 })
 
 test('a copy that cannot be read is tried only once more', async () => {
   let attempts = 0
-  const page = await collectPatiently(async () => ({ silent: [], unread: [`attempt ${++attempts}`] }))
+  const page = await collectPatiently(async () => ({
+    silent: [],
+    unread: [`attempt ${++attempts}`]
+  }))
   assert.deepEqual(page.unread, ['attempt 2'])
 })

@@ -12,8 +12,15 @@ const OPEN = { listen: ['/dns4/localhost/tcp/0'] }
 const ALONE = { n: 1, r: 1, w: 1 }
 const PATIENT = { replicaTimeoutMs: LIMIT_MS, requestTimeoutMs: LIMIT_MS, orderedGroups: 1 }
 
-async function started(t: TestContext, count: number, options: CreateNodeOptions): Promise<ModifiedNode[]> {
-  const nodes = await startModifiedNodes(count, { ...options, tuning: { ...PATIENT, ...options.tuning } })
+async function started(
+  t: TestContext,
+  count: number,
+  options: CreateNodeOptions
+): Promise<ModifiedNode[]> {
+  const nodes = await startModifiedNodes(count, {
+    ...options,
+    tuning: { ...PATIENT, ...options.tuning }
+  })
   t.after(() => Promise.all(nodes.map(({ node }) => node.stop())))
   return nodes
 }
@@ -41,13 +48,18 @@ function outcomeOf(answer: Message): string {
   return answer.type === 'failed' ? answer.failure.code : answer.type
 }
 
-async function exportedKeys(node: HalleyNode): Promise<{ keys: string[]; silent: readonly string[] }> {
+async function exportedKeys(
+  node: HalleyNode
+): Promise<{ keys: string[]; silent: readonly string[] }> {
   const { objects, silent } = await node.export()
   return { keys: objects.map(({ key }) => key), silent }
 }
 
 test('a peer that is not a home can neither list nor read a copy, but its clients are served', async (t) => {
-  const [home, stranger] = (await started(t, 2, { ...OPEN, ...ALONE })) as [ModifiedNode, ModifiedNode]
+  const [home, stranger] = (await started(t, 2, { ...OPEN, ...ALONE })) as [
+    ModifiedNode,
+    ModifiedNode
+  ]
   const [key = ''] = await keysAt(1, home)
   const watch = stranger.node.watch(key)
   await watch.next()
@@ -56,13 +68,18 @@ test('a peer that is not a home can neither list nor read a copy, but its client
     if (message.type === 'present' && message.record !== undefined) attached.push(message)
     return message
   }
-  await stranger.node.put(key, { code: 'export default { password: "sesame", onGet: () => "closed" }' })
+  await stranger.node.put(key, {
+    code: 'export default { password: "sesame", onGet: () => "closed" }'
+  })
   assert.deepEqual([(await watch.next()).value?.value, attached], ['closed', []])
   assert.equal((await stranger.node.get(key)).value, 'closed')
   const ask = (message: Message) => stranger.ask(home.node.id, message)
   assert.equal(outcomeOf(await ask({ type: 'read', id: 0, key })), 'NOT_A_HOME')
   assert.equal(outcomeOf(await ask({ type: 'read-many', id: 0, keys: [key] })), 'NOT_A_HOME')
-  assert.equal(outcomeOf(await ask({ type: 'list', id: 0, n: 1, regions: [EVERYWHERE] })), 'NOT_A_HOME')
+  assert.equal(
+    outcomeOf(await ask({ type: 'list', id: 0, n: 1, regions: [EVERYWHERE] })),
+    'NOT_A_HOME'
+  )
   assert.partialDeepStrictEqual(await ask({ type: 'list', id: 0, n: 1, regions: [0b10, 0b11] }), {
     type: 'listing',
     digests: new Uint8Array(0)
@@ -86,9 +103,12 @@ test('an import through a stranger takes a free key, but replaces a guarded obje
       ModifiedNode
     ]
     const [guarded = '', plain = '', free = ''] = await keysAt(3, home)
-    await home.node.put(guarded, { code: 'export default { onGet: () => "mine", onUpdate: () => null }' })
+    await home.node.put(guarded, {
+      code: 'export default { onGet: () => "mine", onUpdate: () => null }'
+    })
     await home.node.set(plain, 'theirs')
-    const versions = (await home.node.export()).objects.find(({ key }) => key === plain)?.versions ?? []
+    const versions =
+      (await home.node.export()).objects.find(({ key }) => key === plain)?.versions ?? []
     for (const key of [free, plain]) await stranger.node.import(key, versions)
     assert.equal((await home.node.get(free)).value, 'theirs')
     if (allowExport.length > 0) await stranger.node.import(guarded, versions)
@@ -122,22 +142,39 @@ test('a node without a secret warns if it lets everybody export', () => {
     checkOptions({ ...options, log: ({ message }) => messages.push(message) })
     return messages.join()
   }
-  assert.match(warningsOf({ allowExport: ['*'] }), /any stranger .* replace all its objects.* --allow-query/)
+  assert.match(
+    warningsOf({ allowExport: ['*'] }),
+    /any stranger .* replace all its objects.* --allow-query/
+  )
   assert.equal(warningsOf({ allowExport: ['*'], secrets: ['a secret of the cluster'] }), '')
   assert.equal(warningsOf({ allowExport: ['one'], allowQuery: ['*'] }), '')
 })
 
 test('homes repair each other, and an export works where it is allowed, with a secret, and on loopback', async (t) => {
-  const [first, second] = (await started(t, 2, { ...OPEN, n: 2, r: 1, w: 1 })) as [ModifiedNode, ModifiedNode]
-  await second.ask(first.node.id, { type: 'write', id: 0, key: 'only at the first', record: recordOf(1) })
-  await until(async () => (await second.node.repair()) && second.node.status().records === 1, 'anti-entropy')
+  const [first, second] = (await started(t, 2, { ...OPEN, n: 2, r: 1, w: 1 })) as [
+    ModifiedNode,
+    ModifiedNode
+  ]
+  await second.ask(first.node.id, {
+    type: 'write',
+    id: 0,
+    key: 'only at the first',
+    record: recordOf(1)
+  })
+  await until(
+    async () => (await second.node.repair()) && second.node.status().records === 1,
+    'anti-entropy'
+  )
 
   for (const options of [
     { ...OPEN, allowExport: ['*'] },
     { ...OPEN, secrets: ['a secret of the cluster'] },
     {}
   ]) {
-    const [home, exporter] = (await started(t, 2, { ...options, ...ALONE })) as [ModifiedNode, ModifiedNode]
+    const [home, exporter] = (await started(t, 2, { ...options, ...ALONE })) as [
+      ModifiedNode,
+      ModifiedNode
+    ]
     const keys = await keysAt(1, home)
     await home.node.set(keys[0] as string, 1)
     assert.deepEqual(await exportedKeys(exporter.node), { keys, silent: [] })
@@ -185,7 +222,9 @@ test('one peer cannot fill a node, and all together cannot exceed its storage', 
     const outcomes = new Set<string>()
     for (const key of keys.splice(0, 30))
       outcomes.add(
-        outcomeOf(await peer.ask(home.node.id, { type: 'write', id: 0, key, record: recordOf(50_000) }))
+        outcomeOf(
+          await peer.ask(home.node.id, { type: 'write', id: 0, key, record: recordOf(50_000) })
+        )
       )
     assert.deepEqual([...outcomes], ['stored', 'STORAGE_EXCEEDED'])
     used.push(home.node.status().budgets.storedBytes)
@@ -208,8 +247,12 @@ test('gets through every node see a write that two full homes have refused', asy
   }
   const value = 'new'.repeat(15_000)
   await coordinator.node.set(key, value)
-  await until(() => [second, third].every(({ node }) => node.status().counters.storageFull), 'both refusals')
+  await until(
+    () => [second, third].every(({ node }) => node.status().counters.storageFull),
+    'both refusals'
+  )
   // The first home would coordinate, and has the write.
   await coordinator.node.stop()
-  for (const { node } of nodes.slice(1)) assert.equal((await eventually(() => node.get(key))).value, value)
+  for (const { node } of nodes.slice(1))
+    assert.equal((await eventually(() => node.get(key))).value, value)
 })

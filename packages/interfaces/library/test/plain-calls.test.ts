@@ -8,7 +8,9 @@ import { eventually } from '../../../../test/support/wait.ts'
 import type { CallOptions } from '../src/index.ts'
 import { Nodes } from './ordered-nodes.ts'
 
-const ECHO = await classCode('export default class { n = 0; echo(value) { this.n++; return value } }')
+const ECHO = await classCode(
+  'export default class { n = 0; echo(value) { this.n++; return value } }'
+)
 
 const longest = (character: string): string => character.repeat(IDEMPOTENCY_KEY_CHARACTERS)
 
@@ -21,15 +23,23 @@ test('a call with each of its parts at the limit is answered through every node,
     await eventually(() => classes.call('echo', 'one', 'echo', ['']))
     const echo = async (id: string, value: string, options?: CallOptions) =>
       assert.equal((await classes.call('echo', id, 'echo', [value], options)).value, value)
-    for (const id of ['x'.repeat(room), '€'.repeat(room / 3), '😀'.repeat(room / 4)]) await echo(id, '')
+    for (const id of ['x'.repeat(room), '€'.repeat(room / 3), '😀'.repeat(room / 4)])
+      await echo(id, '')
     await echo('one', 'x'.repeat(PAYLOAD_BYTES - 16))
     for (const address of ['', '€'.repeat(5_000), `x${'😀'.repeat(5_000)}`])
       await echo('one', '', { address })
     const first = { idempotencyKey: longest(`${at}`), idempotencyScope: longest('~'), elapsedMs: 0 }
     await echo('one', '', first)
-    await echo('one', '', { ...first, idempotencyKey: longest('abc'[at]!), after: first.idempotencyKey })
+    await echo('one', '', {
+      ...first,
+      idempotencyKey: longest('abc'[at]!),
+      after: first.idempotencyKey
+    })
     await echo('one', 'prompt', { wait: WAIT_MS })
-    const late = echo('one', '', { idempotencyKey: `late ${at}`, elapsedMs: Number.MAX_SAFE_INTEGER })
+    const late = echo('one', '', {
+      idempotencyKey: `late ${at}`,
+      elapsedMs: Number.MAX_SAFE_INTEGER
+    })
     await assert.rejects(late, { code: 'TIMEOUT', details: { outcome: 'unknown' } })
     await assert.rejects(echo('x'.repeat(room + 1), ''), { code: 'KEY_INVALID' })
     for (const beyond of [

@@ -10,14 +10,20 @@ import { saveCopy } from '../src/internal.ts'
 
 const skip = process.platform === 'win32' && 'Windows has no file modes'
 
-test('new data folders, compacted databases and backups are private to their user', { skip }, async (t) => {
+test('new data folders, compacted databases and backups are private to their user', {
+  skip
+}, async (t) => {
   const room = mkdtempSync(join(tmpdir(), 'halley-private-'))
   const umask = process.umask(0)
   t.after(() => {
     process.umask(umask)
     rmSync(room, { recursive: true })
   })
-  const [made, existing, backup] = [join(room, 'made'), join(room, 'existing'), join(room, 'backup')]
+  const [made, existing, backup] = [
+    join(room, 'made'),
+    join(room, 'existing'),
+    join(room, 'backup')
+  ]
   const openIn = (folder: string) =>
     ['.', ...readdirSync(folder)].filter((name) => statSync(join(folder, name)).mode & 0o077)
   mkdirSync(existing)

@@ -10,7 +10,11 @@ import { Provider } from '../src/auth/sign-in/provider.ts'
 import type { CreateNodeOptions } from '../src/index.ts'
 import { AUDIENCE, IdentityProvider, ISSUER, inSeconds } from './identity-provider.ts'
 
-async function opened(t: TestContext, options: CreateNodeOptions, events: string[] = []): Promise<Provider> {
+async function opened(
+  t: TestContext,
+  options: CreateNodeOptions,
+  events: string[] = []
+): Promise<Provider> {
   const provider = await Provider.open(options, ({ event }) => events.push(event))
   t.after(() => provider.close())
   return provider
@@ -48,7 +52,9 @@ describe('an identity provider', { concurrency: true }, () => {
       ['an-opaque-token', /malformed/],
       [new UnsecuredJWT(claims).encode(), /public-key algorithm/],
       [
-        new SignJWT(claims).setProtectedHeader({ alg: 'HS256', kid: 'key-1' }).sign(publicKeyAsSecret),
+        new SignJWT(claims)
+          .setProtectedHeader({ alg: 'HS256', kid: 'key-1' })
+          .sign(publicKeyAsSecret),
         /public-key algorithm/
       ],
       [stranger.sign('ann'), /not signed with a key/],
@@ -100,7 +106,14 @@ describe('an identity provider', { concurrency: true }, () => {
       '"ids":[9007199254740991,9007199254740993,-1234567890123456789,1234567890123456789.0,1.5,1e30]'
     const { login } = await provider.verify(await idp.signText('ann', text))
     assert.partialDeepStrictEqual(decodeValue(login.claims as Uint8Array), {
-      ids: [9007199254740991, 9007199254740993n, -1234567890123456789n, 1234567890123456789n, 1.5, 1e30]
+      ids: [
+        9007199254740991,
+        9007199254740993n,
+        -1234567890123456789n,
+        1234567890123456789n,
+        1.5,
+        1e30
+      ]
     })
   })
 
@@ -140,7 +153,10 @@ describe('an identity provider', { concurrency: true }, () => {
     await provider.verify(known)
     idp.fault = undefined
     await provider.verify(rotated)
-    assert.deepEqual([events, provider.problem], [['jwt-keys-unavailable', 'jwt-keys-read'], undefined])
+    assert.deepEqual(
+      [events, provider.problem],
+      [['jwt-keys-unavailable', 'jwt-keys-read'], undefined]
+    )
   })
 
   it('starts without keys, and follows no redirect', async (t) => {

@@ -15,7 +15,10 @@ function markOf(key: string, of: ObjectRecord): IndexMark {
   return { n: 3, digest: digestOf(key, of), epoch: 2, goneAt: 0, held: bytesByOwner(of, null) }
 }
 
-function stored(key: string, of: ObjectRecord): { key: string; record: ObjectRecord; index: IndexMark } {
+function stored(
+  key: string,
+  of: ObjectRecord
+): { key: string; record: ObjectRecord; index: IndexMark } {
   return { key, record: of, index: markOf(key, of) }
 }
 

@@ -39,7 +39,11 @@ test('a node without a notice is named from a refused write until it stores agai
   refusals.received('B', refusal('STORAGE_EXCEEDED'))
   assert.deepEqual(refusals.after(now, B), [{ node: 'B', cause: 'it has reached a storage limit' }])
   assert.deepEqual(refusals.after(now, NOBODY), [])
-  for (const other of [refusal('BUSY'), refusal('STORAGE_FAILED', 'CORRUPT_VALUE'), refusal('constructor')])
+  for (const other of [
+    refusal('BUSY'),
+    refusal('STORAGE_FAILED', 'CORRUPT_VALUE'),
+    refusal('constructor')
+  ])
     refusals.received('B', other)
   assert.deepEqual(refusals.after(now, B), [])
 })
@@ -48,7 +52,14 @@ test('no end is predicted for a repair that cannot finish', async () => {
   const predicts = async (refusals: Refusals, lacksHomes = false) => {
     let missing = 100
     const count = async (): Promise<CopyCount> => {
-      return { objects: 100, short: [missing--], unknown: 0, cells: new Map(), lacking: B, lacksHomes }
+      return {
+        objects: 100,
+        short: [missing--],
+        unknown: 0,
+        cells: new Map(),
+        lacking: B,
+        lacksHomes
+      }
     }
     const copies = new Copies({ count }, refusals)
     await copies.check()

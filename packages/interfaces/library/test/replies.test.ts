@@ -67,8 +67,12 @@ test('a reply leaves with its event alone: of a put that is refused, or that thr
   await client.put('k', { code })
   const waiting = client.get('k', { wait: '30s' })
   await until(async () => (await client.get('k')).value === true)
-  await assert.rejects(client.put('k', { value: { how: 'refuse' }, update: true }), { code: 'REFUSED' })
-  await assert.rejects(client.put('k', { value: { how: 'throw' }, update: true }), { code: 'HANDLER_THREW' })
+  await assert.rejects(client.put('k', { value: { how: 'refuse' }, update: true }), {
+    code: 'REFUSED'
+  })
+  await assert.rejects(client.put('k', { value: { how: 'throw' }, update: true }), {
+    code: 'HANDLER_THREW'
+  })
   assert.equal(counted(cluster, 'repliesSent'), 0)
   await client.put('k', { value: { how: 'keep' }, update: true })
   assert.equal((await waiting).value, 'keep')

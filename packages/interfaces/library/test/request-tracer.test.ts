@@ -28,7 +28,10 @@ test('the key of an ordered object is logged as clients write it', () => {
   const lines: string[] = []
   const tracer = new RequestTracer(({ message }) => lines.push(message))
   const request = { op: 'get', key: orderedKey('probe/b') } as ClientRequest
-  const response = { ok: false, failure: { code: 'TIMEOUT', message: 'too late' } } as ClientResponse
+  const response = {
+    ok: false,
+    failure: { code: 'TIMEOUT', message: 'too late' }
+  } as ClientResponse
   tracer.ended({ id: 'r', isTraced: false }, false, request, response, 0)
   assert.match(lines.join(), /^request r: get "probe\/b": failed with TIMEOUT/)
 })

@@ -39,24 +39,26 @@ async function start(
   t.after(() => poster.close())
   let sent = 0
   const send = (more: Partial<HttpRequest> = {}, onChunk = () => {}) =>
-    new Promise<{ head?: ResponseHead; body: string; problem?: string; isFinal?: boolean }>((resolve) => {
-      const request = {
-        id: 'k1',
-        from: 'a/b',
-        destination: 'shop',
-        method: 'POST',
-        url: '',
-        path: '',
-        headers: []
+    new Promise<{ head?: ResponseHead; body: string; problem?: string; isFinal?: boolean }>(
+      (resolve) => {
+        const request = {
+          id: 'k1',
+          from: 'a/b',
+          destination: 'shop',
+          method: 'POST',
+          url: '',
+          path: '',
+          headers: []
+        }
+        const got = { body: '' }
+        poster.request(++sent, { ...request, ...more }, 0, (event) => {
+          if (!('chunk' in event)) Object.assign(got, event)
+          else got.body += Buffer.from(event.chunk)
+          if ('chunk' in event) onChunk()
+          if ('isEnd' in event || 'problem' in event) resolve(got)
+        })
       }
-      const got = { body: '' }
-      poster.request(++sent, { ...request, ...more }, 0, (event) => {
-        if (!('chunk' in event)) Object.assign(got, event)
-        else got.body += Buffer.from(event.chunk)
-        if ('chunk' in event) onChunk()
-        if ('isEnd' in event || 'problem' in event) resolve(got)
-      })
-    })
+    )
   return { requests, send, poster, port }
 }
 
@@ -73,7 +75,14 @@ test('a URL belongs to the narrowest destination that it lies below', () => {
   assert.equal(found('https://API.test:443/v1/a?b'), 'api /a?b')
   assert.equal(found('https://api.test/v1/admin/x', 'audit'), 'admin /x')
   assert.equal(found('https://chat.test'), 'chat /')
-  for (const path of ['/v1/admin/x', '/v10', '/v1/../x', '/v1/%2e%2e/x', '.evil.test/v1/', ':444/v1/'])
+  for (const path of [
+    '/v1/admin/x',
+    '/v10',
+    '/v1/../x',
+    '/v1/%2e%2e/x',
+    '.evil.test/v1/',
+    ':444/v1/'
+  ])
     assert.equal(found(`https://api.test${path}`), '', path)
   assert.equal(found('http://api.test/v1/') + found('https://hooks.test/T0/secret'), '')
   assert.equal(found('https://api.test/v1/a', 'other'), '')
@@ -105,9 +114,14 @@ const REFUNDS = [
 
 function routed(wide: string, narrow: string, url: string, sender = 'agent'): string {
   const { destinationUrls, destinations } = settingsOf(
-    destinationsOf({ wide: { url: wide, classes: ['agent'] }, narrow: { url: narrow, classes: ['audit'] } })
+    destinationsOf({
+      wide: { url: wide, classes: ['agent'] },
+      narrow: { url: narrow, classes: ['audit'] }
+    })
   )
-  return Object.values(route(new URL(url).href, destinationUrls, destinations, sender) ?? {}).join(' ')
+  return Object.values(route(new URL(url).href, destinationUrls, destinations, sender) ?? {}).join(
+    ' '
+  )
 }
 
 test('a narrower destination is closed in every spelling, of the code and of the operator', () => {
@@ -136,7 +150,10 @@ test('a class is warned of the destinations that close a part of its own', () =>
     billing: { url: 'https://a.test/api/invoices', alias: 'https://b.test', classes: ['audit'] },
     other: { url: 'https://a.test/other', classes: ['audit'] }
   })
-  assert.match(closedPaths(all, 'order').join('|'), /^webhooks of order to crm [^|]* billing;[^|]*$/)
+  assert.match(
+    closedPaths(all, 'order').join('|'),
+    /^webhooks of order to crm [^|]* billing;[^|]*$/
+  )
   assert.deepEqual([closedPaths(all, 'audit'), closedPaths(all, 'stranger')], [[], []])
 })
 
@@ -159,7 +176,9 @@ test('the narrowest destination decides, also inside a closed one and among thos
     })
   )
   const found = (path: string) =>
-    ['agent', 'audit'].map((sender) => route(api + path, destinationUrls, destinations, sender)?.destination)
+    ['agent', 'audit'].map(
+      (sender) => route(api + path, destinationUrls, destinations, sender)?.destination
+    )
   assert.deepEqual(found('/refunds/%72easons/1'), ['reasons', undefined])
   assert.deepEqual(found('/refunds/Reasons'), [undefined, undefined])
   assert.deepEqual(found('/Refunds'), [undefined, 'wide'])
@@ -197,7 +216,10 @@ test('neither a webhook, an alias nor a redirect leads into a closed destination
   for (const sender of ['agent', undefined]) {
     for (const path of [...REFUNDS, '\\refunds', 'x/../refunds'])
       assert.deepEqual(await reachedBy(sender, `/${path}`), [], path)
-    assert.deepEqual(await reachedBy(sender, '/%63harges;a'), ['/v1/%63harges;a', '/v1/%63harges;a'])
+    assert.deepEqual(await reachedBy(sender, '/%63harges;a'), [
+      '/v1/%63harges;a',
+      '/v1/%63harges;a'
+    ])
   }
   assert.deepEqual(await reachedBy('audit', '/%72efunds'), ['/v1/%72efunds', '/v1/%72efunds'])
   assert.deepEqual(
@@ -217,14 +239,27 @@ test('headers go both ways, the operator’s win, and none leads elsewhere', asy
       })
       .end(`you sent ${TOKEN}`)
   )
-  const dropped = ['x-http-method-override', 'x-original-url', 'x-forwarded-host', 'range', 'upgrade']
+  const dropped = [
+    'x-http-method-override',
+    'x-original-url',
+    'x-forwarded-host',
+    'range',
+    'upgrade'
+  ]
   const headers = ['authorization', 'host', 'accept-encoding', 'x-own', ...dropped].map(
     (name) => [name, 'own'] as const
   )
   const { head, body } = await send({ path: '/a/?b=1', headers })
   const { url, headers: got } = requests[0]!
   assert.deepEqual(
-    [url, got.authorization, got.host, got['accept-encoding'], got['x-own'], got['idempotency-key']],
+    [
+      url,
+      got.authorization,
+      got.host,
+      got['accept-encoding'],
+      got['x-own'],
+      got['idempotency-key']
+    ],
     ['/v1/a/?b=1', `Bearer ${TOKEN}`, `127.0.0.1:${port}`, 'identity', 'own', 'k1']
   )
   assert.deepEqual(
@@ -241,7 +276,9 @@ test('headers go both ways, the operator’s win, and none leads elsewhere', asy
 })
 
 test('the guards of webhooks hold', async (t) => {
-  const redirecting = await start(t, (response) => response.writeHead(302, { location: '/other' }).end())
+  const redirecting = await start(t, (response) =>
+    response.writeHead(302, { location: '/other' }).end()
+  )
   assert.equal((await redirecting.send()).head?.status, 302)
   assert.match(
     String((await redirecting.send({ path: '/%252e%252e/x' })).problem),
@@ -263,17 +300,24 @@ test('a stream is masked across its chunks, and one that breaks off shows no par
     open = response
     response.write(`one ${TOKEN.slice(0, 8)}`)
   })
-  const whole = await send({}, () => void (open?.writableEnded || open?.end(`${TOKEN.slice(8)} two`)))
+  const whole = await send(
+    {},
+    () => void (open?.writableEnded || open?.end(`${TOKEN.slice(8)} two`))
+  )
   assert.deepEqual([whole.body, whole.problem], ['one *** two', undefined])
   const broken = await send({}, () => open?.destroy())
   assert.deepEqual([broken.body, broken.problem], ['one ', 'the response broke off (ECONNRESET)'])
 })
 
 test('a response with a malformed head is not a reason to repeat, and disconnecting closes the connection', async (t) => {
-  const odd = await start(t, (response) => response.writeHead(200, { large: 'x'.repeat(40_000) }).end())
+  const odd = await start(t, (response) =>
+    response.writeHead(200, { large: 'x'.repeat(40_000) }).end()
+  )
   assert.equal((await odd.send()).isFinal, true)
   const closed = Promise.withResolvers()
-  const { send, poster } = await start(t, (response) => response.on('close', closed.resolve).write('one'))
+  const { send, poster } = await start(t, (response) =>
+    response.on('close', closed.resolve).write('one')
+  )
   void send({}, () => poster.disconnect(1))
   await closed.promise
 })

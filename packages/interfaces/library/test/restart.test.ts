@@ -30,7 +30,11 @@ for (const placement of ['xor', 'ring']) {
     t.after(() => other.close())
     await once(other, 'listening')
     cpSync(folder('c'), folder('moved'), { recursive: true })
-    const last = [await start('a'), await start('b'), await start('moved', [], [`/ip4/${ELSEWHERE}/tcp/0`])]
+    const last = [
+      await start('a'),
+      await start('b'),
+      await start('moved', [], [`/ip4/${ELSEWHERE}/tcp/0`])
+    ]
     assert.notEqual(portOf(last[0] as HalleyNode), ports[0])
     assert.equal(portOf(last[2] as HalleyNode), ports[2])
     await readAll(last)
@@ -74,7 +78,11 @@ function network(t: TestContext, placement: string) {
     await stopAll()
     rmSync(room, { recursive: true, force: true })
   })
-  const start = async (name: string, bootstrap: string[] = [], listen?: string[]): Promise<HalleyNode> => {
+  const start = async (
+    name: string,
+    bootstrap: string[] = [],
+    listen?: string[]
+  ): Promise<HalleyNode> => {
     const options: CreateNodeOptions = { data: folder(name), placement, bootstrap, workers: 1 }
     const node = await createNode(listen === undefined ? options : { ...options, listen })
     running.push(node)

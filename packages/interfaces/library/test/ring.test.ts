@@ -33,12 +33,17 @@ async function startMany(count: number, options: CreateNodeOptions = {}): Promis
   const nodes = [await start(options)]
   while (nodes.length < count)
     nodes.push(await start({ ...options, bootstrap: (nodes[0] as HalleyNode).addresses() }))
-  await until(() => new Set(nodes.map((node) => node.ring()?.digest)).size === 1, 'all know the same')
+  await until(
+    () => new Set(nodes.map((node) => node.ring()?.digest)).size === 1,
+    'all know the same'
+  )
   return nodes
 }
 
 function joined(node: HalleyNode): string[] {
-  return (node.ring()?.members ?? []).filter(({ status }) => status === 'joined').map(({ id }) => id)
+  return (node.ring()?.members ?? [])
+    .filter(({ status }) => status === 'joined')
+    .map(({ id }) => id)
 }
 
 test('every node knows every key’s nodes, and the same ones', async () => {
@@ -59,7 +64,8 @@ test('every node knows every key’s nodes, and the same ones', async () => {
     'it has met them all'
   )
   assert.deepEqual(first.status().programs, { version, forms, readByAll: forms, others })
-  for (let at = 0; at < 12; at++) await (nodes[at % 4] as HalleyNode).put(`key-${at}`, { value: at })
+  for (let at = 0; at < 12; at++)
+    await (nodes[at % 4] as HalleyNode).put(`key-${at}`, { value: at })
   for (let at = 0; at < 12; at++)
     assert.equal((await (nodes[(at + 1) % 4] as HalleyNode).get(`key-${at}`)).value, at)
 })
@@ -136,7 +142,9 @@ test('a strict ring refuses what too few of a key’s own nodes can decide, wher
     const homes = (await near.lookup('k')).slice(0, 3)
     const asked = nodes.find(({ id }) => !homes.includes(id)) as HalleyNode
     await far.put('k', { value: 'old' })
-    await Promise.all(nodes.filter(({ id }) => homes.slice(1).includes(id)).map((node) => node.stop()))
+    await Promise.all(
+      nodes.filter(({ id }) => homes.slice(1).includes(id)).map((node) => node.stop())
+    )
     const put = asked.put('k', { value: 'new' })
     if (strict) await assert.rejects(put, { code: 'READ_QUORUM_UNMET' })
     else await put

@@ -37,7 +37,10 @@ test('a connection ends with its JWT, unless it is renewed for the same user', a
   const id = expiring.id as string
   await until(() => expiring.status === 'left')
   assert.equal(expiring.error?.code, 'JWT_EXPIRED')
-  assert.deepEqual(await node.object<Board>('board', 'b').history(), { [renewed.id]: [], [id]: ['expired'] })
+  assert.deepEqual(await node.object<Board>('board', 'b').history(), {
+    [renewed.id]: [],
+    [id]: ['expired']
+  })
   renewed.emit('ping', [1])
   await until(() => JSON.stringify(heard.at(-1)).includes('#ann","value":1'))
   await renewed.renew(await provider.sign('ann', { role: 'guest' }))
@@ -82,7 +85,8 @@ test('a node can neither speak for the connections of another, nor harm a room w
     (await honest.node.classes.call('board', id, 'present')).coordinator !== liar.node.id
   let number = 0
   await until(() => ledElsewhere(`b${++number}`))
-  const join = ({ node }: ModifiedNode) => node.room<Board>('board', `b${number}`, { presence: { x: 0 } })
+  const join = ({ node }: ModifiedNode) =>
+    node.room<Board>('board', `b${number}`, { presence: { x: 0 } })
   const [ann, bob, eve] = [join(honest), join(honest), join(liar)]
   await until(() => bob.peers.length === 2)
 
@@ -106,7 +110,9 @@ test('a node can neither speak for the connections of another, nor harm a room w
   }
   liar.rewrite = (message) => {
     const packet = message.type === 'ordered' ? decodePacket(message.body) : undefined
-    const [body] = packet ? encodePackets({ ...packet, messages: packet.messages.flatMap(lie) }) : []
+    const [body] = packet
+      ? encodePackets({ ...packet, messages: packet.messages.flatMap(lie) })
+      : []
     return body === undefined ? message : { type: 'ordered', id: 0, body }
   }
   const presenceOf = (id: string | undefined) => bob.peers.find((peer) => peer.id === id)?.presence
@@ -118,5 +124,8 @@ test('a node can neither speak for the connections of another, nor harm a room w
   const said = new Promise((resolve) => eve.on('said', resolve))
   await ann.call.say('still here')
   assert.deepEqual(await said, { number: 1, text: 'still here' })
-  assert.deepEqual([presenceOf(ann.id), (await ann.call.history())[ann.id as string]], [{ x: 0 }, []])
+  assert.deepEqual(
+    [presenceOf(ann.id), (await ann.call.history())[ann.id as string]],
+    [{ x: 0 }, []]
+  )
 })

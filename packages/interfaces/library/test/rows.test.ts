@@ -24,10 +24,15 @@ const LOG = `export default {
 /** On a busy machine, the clock would charge the large events here more than the node's usual share. */
 const ONE_GROUP = { orderedGroups: 1, handlerPercent: 6_400 }
 
-const create = (node: HalleyNode, key = 'log') => eventually(() => node.ordered.deploy(key, { code: LOG }))
+const create = (node: HalleyNode, key = 'log') =>
+  eventually(() => node.ordered.deploy(key, { code: LOG }))
 
 /** In small events, which a busy machine finishes within the time limit of a handler. */
-async function append(node: HalleyNode, count: number, { key = 'log', size = 10 } = {}): Promise<void> {
+async function append(
+  node: HalleyNode,
+  count: number,
+  { key = 'log', size = 10 } = {}
+): Promise<void> {
   for (let left = count; left > 0; left -= 100)
     await node.ordered.put(key, { value: { count: Math.min(left, 100), size }, update: true })
 }
@@ -141,7 +146,9 @@ test('a damaged row without another copy fails the events that read it, until it
     const earlier = discarded()
     const gets = keys.map((payload) => ordered.get('log', { payload }))
     assert.deepEqual(
-      (await Promise.allSettled(gets)).map((one) => ('value' in one ? one.value.value : one.reason.code)),
+      (await Promise.allSettled(gets)).map((one) =>
+        'value' in one ? one.value.value : one.reason.code
+      ),
       keys.map((key) => (key === 'precious' ? 'STORAGE_FAILED' : 'absent'))
     )
     assert.ok(discarded() > earlier)
@@ -155,7 +162,12 @@ test('a damaged row without another copy fails the events that read it, until it
 })
 
 test('imported rows may use the room of those that they replace, and leave nothing behind if they do not fit', async () => {
-  await using nodes = new Nodes({ n: 1, r: 1, w: 1, tuning: { ...ONE_GROUP, storageBytes: 1_000_000 } })
+  await using nodes = new Nodes({
+    n: 1,
+    r: 1,
+    w: 1,
+    tuning: { ...ONE_GROUP, storageBytes: 1_000_000 }
+  })
   await nodes.start('a')
   const node = nodes.at('a')
   const importRows = async (key: string, series: string, parts: number) => {

@@ -10,8 +10,15 @@ import {
 import { SANDBOX_IDLE_MS, SandboxOnDemand } from '../src/driver/handlers/sandbox-on-demand.ts'
 
 const USAGE = { instructions: 0, steps: 0, memory: 0, microseconds: 0 }
-const FAILS: Outcome = { ok: false, error: { code: 'HANDLER_THREW', message: 'thrown' }, usage: USAGE }
-const INVOCATION: Invocation = { code: 'export default {}', event: { type: 'get', time: 0, seed: '' } }
+const FAILS: Outcome = {
+  ok: false,
+  error: { code: 'HANDLER_THREW', message: 'thrown' },
+  usage: USAGE
+}
+const INVOCATION: Invocation = {
+  code: 'export default {}',
+  event: { type: 'get', time: 0, seed: '' }
+}
 
 interface Played {
   readonly late: SandboxOnDemand

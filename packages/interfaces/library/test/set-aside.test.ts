@@ -11,7 +11,11 @@ import { asideRecords } from '../src/driver/disk/set-aside.ts'
 const CODE = `export default { onGet() { return '${'x'.repeat(5_000)}' } }`
 
 function writtenBy(actor: string, value: string): ObjectRecord {
-  const { siblings } = recordOf([{ value, code: CODE, handlers: ['onGet'] }], { n: 3, r: 2, w: 2 }, 1)
+  const { siblings } = recordOf(
+    [{ value, code: CODE, handlers: ['onGet'] }],
+    { n: 3, r: 2, w: 2 },
+    1
+  )
   return {
     context: { [actor]: 1 },
     siblings: siblings.map((one) => ({ ...one, dot: { actor, counter: 1 } }))
@@ -21,7 +25,13 @@ function writtenBy(actor: string, value: string): ObjectRecord {
 test('a key that is set aside twice keeps both records, and is no copy', async () => {
   const storage = createMemoryStorage({ actor: '0'.repeat(16) })
   for (const aside of [writtenBy('1'.repeat(16), 'first'), writtenBy('2'.repeat(16), 'second')]) {
-    const stored = await store(storage, 1, { key: 'k', hints: [], unhints: [], forgotten: true, aside })
+    const stored = await store(storage, 1, {
+      key: 'k',
+      hints: [],
+      unhints: [],
+      forgotten: true,
+      aside
+    })
     assert.equal(stored.type, 'storage.written')
   }
   assert.partialDeepStrictEqual(load(storage, 'k'), { copy: { record: EMPTY_RECORD } })

@@ -50,7 +50,9 @@ test('a write is equally large with 1 KB and with 64 KB of code, on the wire and
     })
     const { write } = storage
     t.mock.method(storage, 'write', (...[changes]: Parameters<typeof write>) => {
-      written.push(changes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0))
+      written.push(
+        changes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0)
+      )
       return write(changes)
     })
   }
@@ -64,14 +66,17 @@ test('a write is equally large with 1 KB and with 64 KB of code, on the wire and
   const [small, large] = [await largest('a', SMALL), await largest('b', LARGE)]
   t.diagnostic(`the largest message and batch, in bytes: ${small} with 1 KB, ${large} with 64 KB`)
   // The coordinators of the two keys may differ, and with them the lengths of numbers.
-  for (const [at, bytes] of large.entries()) assert.ok(bytes < 300 && Math.abs(bytes - small[at]!) <= 4)
+  for (const [at, bytes] of large.entries())
+    assert.ok(bytes < 300 && Math.abs(bytes - small[at]!) <= 4)
 })
 
 test('objects share a source, which is freed after its last use', async (t) => {
   const { member } = await three(t)
   const { client } = member(0)
   const stored = (...sources: string[]) =>
-    until(() => ALL.every((at) => `${sourcesIn(member(at).storage)}` === `${sources.map(sha256).sort()}`))
+    until(() =>
+      ALL.every((at) => `${sourcesIn(member(at).storage)}` === `${sources.map(sha256).sort()}`)
+    )
   const keys = Array.from({ length: 8 }, (_, at) => `k${at}`)
   await Promise.all(keys.map((key) => client.put(key, { code: LARGE })))
   await stored(LARGE)
@@ -98,14 +103,20 @@ test('a replica that lacks the code fetches it, and has it after a crash if it h
   const frames = ALL.map((at) => t.mock.method(member(at).driver.events, 'onFrame').mock)
   await client.deploy(key, { code: LARGE })
   for (const at of ALL) kill(at)
-  const types = frames.flatMap(({ calls }) => calls.map((call) => decodeMessage(call.arguments[1]).type))
+  const types = frames.flatMap(({ calls }) =>
+    calls.map((call) => decodeMessage(call.arguments[1]).type)
+  )
   assert.equal(types.filter((type) => type === 'source').length, 2)
   for (const at of ALL) restart(at)
   for (const at of ALL) assert.equal(codeOnDisk(member(at).storage, key), LARGE)
 })
 
 test('1 MiB of code is deployed and imported through any node', async (t) => {
-  const { member } = await three(t, { handlerPercent: 6_400, objectCpuMs: 60_000, ownerCpuMs: 60_000 })
+  const { member } = await three(t, {
+    handlerPercent: 6_400,
+    objectCpuMs: 60_000,
+    ownerCpuMs: 60_000
+  })
   const code = counter(HIGHEST_OBJECT_LIMITS.codeBytes)
   for (const at of ALL) {
     await member(at).client.deploy(`k${at}`, { code })
@@ -147,7 +158,10 @@ test('a backup has the code', async (t) => {
   const start = () => createNode({ data, n: 1, r: 1, w: 1, workers: 0 })
   const stored = async (folder: string) => {
     const storage = await openLmdbStorage({ folder })
-    const found: unknown[] = [storage.read('meta', SHARED_CODE_MARK) !== undefined, sourcesIn(storage).length]
+    const found: unknown[] = [
+      storage.read('meta', SHARED_CODE_MARK) !== undefined,
+      sourcesIn(storage).length
+    ]
     await storage.close()
     for await (const { versions } of readCopies([folder])) found.push(versions[0]?.code)
     return found

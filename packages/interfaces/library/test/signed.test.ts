@@ -54,7 +54,8 @@ describe('signatures', () => {
       '.',
       'x'.repeat(10_000)
     ]
-    for (const text of forged) assert.equal(operators.hasSigned(hash, text), false, text.slice(0, 100))
+    for (const text of forged)
+      assert.equal(operators.hasSigned(hash, text), false, text.slice(0, 100))
   })
 
   it('are made and checked with Ed25519 keys alone', () => {
@@ -105,9 +106,13 @@ describe('signed objects', () => {
         (await client.put('index', { code: INDEX, signature: signCode(INDEX, privateKey) })).signed,
         false
       )
-      await assert.rejects(client.get('index', { payload: { of: 'asked' } }), { code: 'HANDLER_THREW' })
+      await assert.rejects(client.get('index', { payload: { of: 'asked' } }), {
+        code: 'HANDLER_THREW'
+      })
       assert.equal((await client.put('plain', { code: INDEX })).signed, undefined)
-      await assert.rejects(client.put('k', { value: 1, signature: 'x' }), { code: 'REQUEST_INVALID' })
+      await assert.rejects(client.put('k', { value: 1, signature: 'x' }), {
+        code: 'REQUEST_INVALID'
+      })
       await assert.rejects(client.put('k', { code: INDEX, signature: 'x'.repeat(200) }), {
         code: 'REQUEST_INVALID'
       })

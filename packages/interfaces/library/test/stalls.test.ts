@@ -31,7 +31,9 @@ for (const [symptoms, effects] of [
   [{ sandbox: ['a', 'b'] }, ['unready']]
 ] as const)
   test(`${JSON.stringify(symptoms)} has the effects ${effects} at a`, () => {
-    assert.deepEqual(lastingFindings({ ...THREE_NODES, symptoms }, new Set()).map(effectsOf), [effects])
+    assert.deepEqual(lastingFindings({ ...THREE_NODES, symptoms }, new Set()).map(effectsOf), [
+      effects
+    ])
   })
 
 test('the advice for a disk that hangs is not to wait', () => {
@@ -42,7 +44,8 @@ test('the advice for a slow disk is neither to wait nor to start its node', () =
   const copies = { objects: 1, short: [1], unknown: 0 }
   const slow = { ...THREE_NODES, copies, symptoms: { 'slow-disk': ['b'] } }
   const adviceWithout = (down: string) =>
-    remedyOf({ ...slow, peers: slow.peers.map((peer) => ({ ...peer, up: peer.id !== down })) }) ?? ''
+    remedyOf({ ...slow, peers: slow.peers.map((peer) => ({ ...peer, up: peer.id !== down })) }) ??
+    ''
   assert.match(remedyOf(slow) ?? '', /slow disk/)
   assert.match(adviceWithout('b'), /slow disk/)
   assert.match(adviceWithout('c'), /^Start/)
@@ -51,8 +54,16 @@ test('the advice for a slow disk is neither to wait nor to start its node', () =
 test('the claim of a peer is a warning, and prevents a stop only if no node is spare', () => {
   const judge = (...ids: string[]) => {
     const peers = ids.map((id) => ({ id, up: true, connected: true }))
-    const snapshot = { ...THREE_NODES, isRing: false, peers, symptoms: { disk: ['b'], sandbox: ['c'] } }
-    return lastingFindings(snapshot, { has: () => true }).map((found) => [found.level, ...effectsOf(found)])
+    const snapshot = {
+      ...THREE_NODES,
+      isRing: false,
+      peers,
+      symptoms: { disk: ['b'], sandbox: ['c'] }
+    }
+    return lastingFindings(snapshot, { has: () => true }).map((found) => [
+      found.level,
+      ...effectsOf(found)
+    ])
   }
   assert.deepEqual(judge('b', 'c'), [['warn', 'stop-unsafe'], ['warn']])
   assert.deepEqual(judge('b', 'c', 'd'), [['warn'], ['warn']])
@@ -68,7 +79,9 @@ function logOf(...changes: Partial<Snapshot>[]): UntimedEvent[] {
 }
 
 test('each further disk that hangs is logged once', () => {
-  const log = logOf(...[['c'], ['a', 'c'], ['c'], ['a', 'c']].map((disk) => ({ symptoms: { disk } })))
+  const log = logOf(
+    ...[['c'], ['a', 'c'], ['c'], ['a', 'c']].map((disk) => ({ symptoms: { disk } }))
+  )
   assert.deepEqual(
     log.map(({ message }) => message),
     ['the disk of c hangs', 'the disk of this node, c hangs']

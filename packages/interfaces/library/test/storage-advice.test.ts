@@ -7,7 +7,14 @@ import { createNode } from '../src/index.ts'
 const FULL = { code: 'STORAGE_EXCEEDED' }
 
 async function start(t: TestContext, limit: string) {
-  const node = await createNode({ n: 1, r: 1, w: 1, workers: 1, log() {}, tuning: { [limit]: 300_000 } })
+  const node = await createNode({
+    n: 1,
+    r: 1,
+    w: 1,
+    workers: 1,
+    log() {},
+    tuning: { [limit]: 300_000 }
+  })
   t.after(() => node.stop())
   return node
 }
@@ -39,7 +46,8 @@ for (const limit of ['storageBytes', 'ownerStorageBytes']) {
         code: await classCode(`import { comet } from 'halley-dht/object'
           export default class Log { add(at, bytes) { comet.rows.put('' + at, 'x'.repeat(bytes)) } ${more} }`)
       })
-    const call = (method: string, ...args: number[]) => node.classes.call('log', 'one', method, args)
+    const call = (method: string, ...args: number[]) =>
+      node.classes.call('log', 'one', method, args)
     await deploy()
     await fill((bytes, at) => call('add', at, bytes))
     await deploy(

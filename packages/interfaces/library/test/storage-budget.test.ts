@@ -6,7 +6,8 @@ import { clusters } from './memory-cluster.ts'
 
 const cluster = clusters()
 
-const FULL = (error: unknown): boolean => error instanceof HalleyError && error.code === 'STORAGE_EXCEEDED'
+const FULL = (error: unknown): boolean =>
+  error instanceof HalleyError && error.code === 'STORAGE_EXCEEDED'
 
 const LARGE = 'x'.repeat(4_000)
 

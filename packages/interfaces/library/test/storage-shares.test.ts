@@ -31,7 +31,9 @@ function signedNote(): [string, SignedEntry[]] {
   const author = publicKey.export({ format: 'jwk' }).x as string
   const key = `${author}/note`
   const entry = { author, name: '', seq: 1, kind: 'value', body: JSON.stringify(TEXT) } as const
-  const signature = sign(null, Buffer.from(signedText(key, entry)), privateKey).toString('base64url')
+  const signature = sign(null, Buffer.from(signedText(key, entry)), privateKey).toString(
+    'base64url'
+  )
   return [key, [{ ...entry, signature }]]
 }
 
@@ -77,12 +79,16 @@ for (const limit of ['storageBytes', 'ownerStorageBytes'])
     await using nodes = new Nodes({ ...ALONE, tuning: { [limit]: allowed, orderedGroups: 16 } })
     await nodes.start('a')
     const node = nodes.at('a')
-    const code = await classCode('export default class { add(name, text) { comet.rows.put(name, text) } }')
+    const code = await classCode(
+      'export default class { add(name, text) { comet.rows.put(name, text) } }'
+    )
     await eventually(() => node.classes.deploy('shelf', { code }))
     const add = (id: string, row: number) => node.classes.call('shelf', id, 'add', [`${row}`, TEXT])
     for (let row = 0; row < 35; row++) await add('large', row)
     const results = await Promise.allSettled(Array.from({ length: 80 }, (_, id) => add(`${id}`, 0)))
-    const refusals = results.flatMap((result) => (result.status === 'rejected' ? result.reason.code : []))
+    const refusals = results.flatMap((result) =>
+      result.status === 'rejected' ? result.reason.code : []
+    )
     assert.deepEqual(new Set(refusals), new Set(['STORAGE_EXCEEDED']))
     const { storedBytes } = node.status().budgets
     assert.ok(storedBytes <= allowed && storedBytes > allowed - 2 * TEXT.length, `${storedBytes}`)
@@ -139,9 +145,15 @@ test('a full node that has sent an owned key to another home does not say that n
   await using nodes = new Nodes({ n: 2, r: 1, w: 2 })
   await nodes.start('a', { tuning: { storageBytes: TEXT.length / 2 } })
   await nodes.start('b')
-  await assert.rejects(nodes.at('a').owned.write(...signedNote()), ({ code, details }: HalleyError) => {
-    assert.deepEqual([code, details.outcome], ['STORAGE_EXCEEDED', 'unknown'])
-    return true
-  })
-  await until(() => nodes.at('b').status().budgets.storedBytes > TEXT.length, 'the other home to store it')
+  await assert.rejects(
+    nodes.at('a').owned.write(...signedNote()),
+    ({ code, details }: HalleyError) => {
+      assert.deepEqual([code, details.outcome], ['STORAGE_EXCEEDED', 'unknown'])
+      return true
+    }
+  )
+  await until(
+    () => nodes.at('b').status().budgets.storedBytes > TEXT.length,
+    'the other home to store it'
+  )
 })

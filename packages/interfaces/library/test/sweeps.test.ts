@@ -29,7 +29,11 @@ async function create(node: HalleyNode): Promise<void> {
 }
 
 /** Waits until the sweeps have ended, and the latest version of each class has this many instances. */
-async function swept({ classes }: HalleyNode, count = IDS.length, names = Object.keys(KINDS)): Promise<void> {
+async function swept(
+  { classes }: HalleyNode,
+  count = IDS.length,
+  names = Object.keys(KINDS)
+): Promise<void> {
   for (const name of names)
     await eventually(async () => {
       const { state, stalled, outdated, versions } = await classes.status(name)
@@ -95,7 +99,10 @@ test('a sweep waits for the code of imported instances, and overtakes versions t
   await deploy(there, 11, gift)
   for (const name of Object.keys(KINDS)) await there.classes.call(name, 'a', 'take')
   const objects = await exportOf(there)
-  await importInto(here, [...objects.filter(isInstance), ...objects.filter((one) => !isInstance(one))])
+  await importInto(here, [
+    ...objects.filter(isInstance),
+    ...objects.filter((one) => !isInstance(one))
+  ])
   await swept(here, 1)
   for (const name of Object.keys(KINDS))
     assert.equal((await here.classes.call(name, 'a', 'has')).value, false)
@@ -104,7 +111,8 @@ test('a sweep waits for the code of imported instances, and overtakes versions t
   await swept(there, 1)
   await importInto(here, (await exportOf(there)).filter(isInstance))
   await swept(here, 1)
-  for (const name of Object.keys(KINDS)) assert.equal(await here.object<Counter>(name, 'a').edition(), 2)
+  for (const name of Object.keys(KINDS))
+    assert.equal(await here.object<Counter>(name, 'a').edition(), 2)
 })
 
 /** Makes `z`, a node that the others do not know, and that has instances of version 1 which they have never seen. */
@@ -117,7 +125,10 @@ async function withAbsentee(nodes: Nodes, names: string): Promise<void> {
   )
   await nodes.at('a').delete('merging/pattern')
   // The catalog is stored after the sources.
-  await until(() => Buffer.concat([...nodes.at('a').copy()]).includes('"merging":{'), 'a to store the class')
+  await until(
+    () => Buffer.concat([...nodes.at('a').copy()]).includes('"merging":{'),
+    'a to store the class'
+  )
   await nodes.whole()
   // A copy of a ring's member takes no writes while the others are down.
   if (nodes.at('a').ring() === undefined)
@@ -162,7 +173,10 @@ test('a node that has missed the removal of a class deletes its instances, also 
   await nodes.start('z')
   const isEmpty = async (name: string) => (await nodes.at(name).export()).objects.length === 0
   await until(() => isEmpty('z'), 'the instances to leave z')
-  await until(async () => (await Promise.all([...'abc'].map(isEmpty))).every(Boolean), 'the instances to go')
+  await until(
+    async () => (await Promise.all([...'abc'].map(isEmpty))).every(Boolean),
+    'the instances to go'
+  )
 })
 
 test('a recovery that takes instances back before a sweep begins that again', async () => {
@@ -175,13 +189,16 @@ test('a recovery that takes instances back before a sweep begins that again', as
   for (const id of ids) await deployer.object<Counter>('counter', id).add()
   // One group loses the two members that have upgraded its instances, and the group of the catalog keeps one that has the deploy.
   const membersOf = (key: string) =>
-    (groups[groupOf(orderedKey(key), groups.length)]?.members ?? []).map(({ node }) => nodes.nameOf(node))
+    (groups[groupOf(orderedKey(key), groups.length)]?.members ?? []).map(({ node }) =>
+      nodes.nameOf(node)
+    )
   const ofCatalog = membersOf('halley:classes')
   const members = ids
     .map((id) => membersOf(`counter/${id}`))
     .find((one) => one.some((name) => !ofCatalog.includes(name)))
   const behind =
-    members?.find((name) => !ofCatalog.includes(name)) ?? assert.fail('all groups have the same members')
+    members?.find((name) => !ofCatalog.includes(name)) ??
+    assert.fail('all groups have the same members')
   await nodes.whole()
   await nodes.stop(behind)
   const [other] = nodes.all as [HalleyNode]
@@ -209,8 +226,14 @@ test('each node knows why a sweep cannot finish, until it does', async () => {
   await nodes.stop('e')
   await deploy(nodes.at('a'), 2)
   for (const { classes } of nodes.all)
-    await until(async () => (await classes.list()).at(-1)?.stalled?.includes(`at ${id}. Start the nodes`))
+    await until(async () =>
+      (await classes.list()).at(-1)?.stalled?.includes(`at ${id}. Start the nodes`)
+    )
   await nodes.start('e')
-  await until(async () => (await nodes.at('a').classes.list()).every(({ state }) => state === 'current'))
-  assert.ok(nonEmpty(await nodes.at('a').classes.list()).every(({ stalled }) => stalled === undefined))
+  await until(async () =>
+    (await nodes.at('a').classes.list()).every(({ state }) => state === 'current')
+  )
+  assert.ok(
+    nonEmpty(await nodes.at('a').classes.list()).every(({ stalled }) => stalled === undefined)
+  )
 })

@@ -52,7 +52,8 @@ describe('timers that handlers ask for', () => {
 describe('disk: timers', () => {
   it('lie in the order of time, and move with the write of their copy', async () => {
     const storage = createMemoryStorage()
-    const write = (key: string, rest: object) => store(storage, 0, { key, hints: [], unhints: [], ...rest })
+    const write = (key: string, rest: object) =>
+      store(storage, 0, { key, hints: [], unhints: [], ...rest })
     for (const [key, schedule] of [
       ['a', 300],
       ['b', 2 ** 33],
@@ -81,10 +82,13 @@ describe('disk: timers', () => {
       ],
       last: false
     })
-    assert.deepEqual(read(storage, { type: 'storage.timers', after: { due: 400, key: 'a' }, max: 2 }), {
-      type: 'storage.upcoming',
-      timers: [{ due: 2 ** 33, key: 'b' }],
-      last: true
-    })
+    assert.deepEqual(
+      read(storage, { type: 'storage.timers', after: { due: 400, key: 'a' }, max: 2 }),
+      {
+        type: 'storage.upcoming',
+        timers: [{ due: 2 ** 33, key: 'b' }],
+        last: true
+      }
+    )
   })
 })

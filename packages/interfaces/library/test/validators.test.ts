@@ -10,7 +10,8 @@ import { Validators } from '../src/driver/handlers/validators.ts'
 /** The source `slow` needs a million steps and 10 ms. Any other one needs 1 ms. */
 function setUp() {
   const running: (() => void)[] = []
-  const verdicts: { readonly from: string; readonly source: string; readonly verdict: Verdict }[] = []
+  const verdicts: { readonly from: string; readonly source: string; readonly verdict: Verdict }[] =
+    []
   const clock = { now: 0, slowRuns: 0 }
   const invoke = ({ code, limits }: Invocation) =>
     new Promise<Outcome>((resolve) =>
@@ -28,7 +29,14 @@ function setUp() {
     const author = `${owner}-`.padEnd(43, 'A')
     const entry = { author, name: 'a', seq: 1, kind: 'value', body: '1', signature: '' } as const
     const key = ownedKey(`${author}/book`)
-    const input = await validators.validate({ type: 'owned.validate', id: 0, key, source, entry, from })
+    const input = await validators.validate({
+      type: 'owned.validate',
+      id: 0,
+      key,
+      source,
+      entry,
+      from
+    })
     if (input.type === 'owned.validated') verdicts.push({ from, source, verdict: input.verdict })
   }
   const runUntil = async (isDone: () => boolean): Promise<void> => {
@@ -52,7 +60,10 @@ function setUp() {
 test('slow validators of made-up owners hardly delay a quick one, even from the same address', async () => {
   const { ask, runUntil, flood, verdicts, clock } = setUp()
   await flood('proxy')
-  const [before, quick] = [clock.slowRuns, () => verdicts.filter(({ source }) => source === 'quick')]
+  const [before, quick] = [
+    clock.slowRuns,
+    () => verdicts.filter(({ source }) => source === 'quick')
+  ]
   // The entries of a record are asked one after the other.
   void (async () => {
     for (let entry = 0; entry < 60; entry++) await ask('proxy', 0, 'quick')

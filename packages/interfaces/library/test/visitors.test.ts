@@ -51,7 +51,13 @@ test('nodes that stop hand over what was written while they were homes, in turn 
   const start = openNetwork(t)
   const stable = [await start(), await start(), await start()] as const
   const data = temporaryFolder(t)
-  const passing = [await start({ data }), await start(), await start(), await start(), await start()]
+  const passing = [
+    await start({ data }),
+    await start(),
+    await start(),
+    await start(),
+    await start()
+  ]
   await homesAre([...stable, ...passing])
   // The groups are created only now, so the passing nodes are among their members.
   await writeAll(stable[0], 'kept')
@@ -65,7 +71,11 @@ test('a newcomer to an established network serves at once, and stores after its 
   // The others tell newcomers to wait almost at once. How long is the newcomer's own setting.
   const start = openNetwork(t, { probationMs: 5 })
   const data = temporaryFolder(t)
-  const homes = [await start(), await start(), await start({ data })] as [HalleyNode, HalleyNode, HalleyNode]
+  const homes = [await start(), await start(), await start({ data })] as [
+    HalleyNode,
+    HalleyNode,
+    HalleyNode
+  ]
   await established(homes)
   await writeAll(homes[0], 'first')
   const patient = { probationMs: 3_600_000 }
@@ -82,7 +92,8 @@ test('a newcomer to an established network serves at once, and stores after its 
     { visitor: true, addresses: [] }
   )
 
-  for (const node of [waiting, visitor]) await node.libp2p.handle('/hello/1.0.0', (stream) => stream.close())
+  for (const node of [waiting, visitor])
+    await node.libp2p.handle('/hello/1.0.0', (stream) => stream.close())
   // This node has met neither of them, so it has to find the first in the overlay.
   const other = await start({ tuning: patient })
   await other.libp2p.dialProtocol(waiting.libp2p.peerId, '/hello/1.0.0')
@@ -91,7 +102,10 @@ test('a newcomer to an established network serves at once, and stores after its 
   await other.stop()
 
   const events: string[] = []
-  const brief = await start({ tuning: { probationMs: 1_000 }, log: ({ event }) => events.push(event) })
+  const brief = await start({
+    tuning: { probationMs: 1_000 },
+    log: ({ event }) => events.push(event)
+  })
   await until(() => events.includes('probation-ended'), 'the end of the probation')
   assert.ok(events.includes('probation-begun'))
   await homesAre([...homes, brief])
@@ -126,14 +140,18 @@ test('a visitor serves all kinds of request, stores nothing, and lets others joi
   assert.equal((await watch.next()).value?.value, 'through the visitor')
   await watch.return()
   await assertAll(visitor, 'through the visitor')
-  await assert.rejects(visitor.get(KEYS[0] as string, { ownCopy: true }), { code: 'OWN_COPY_UNAVAILABLE' })
+  await assert.rejects(visitor.get(KEYS[0] as string, { ownCopy: true }), {
+    code: 'OWN_COPY_UNAVAILABLE'
+  })
   assert.partialDeepStrictEqual(visitor.status(), { role: 'visitor', records: 0 })
   await visitor.stop()
   await assertAll(homes[0], 'through the visitor')
 })
 
 test('a visitor is refused in a ring, and on a folder that holds objects', async (t) => {
-  await assert.rejects(createNode({ visitor: true, placement: 'ring' }), { code: 'PLACEMENT_INVALID' })
+  await assert.rejects(createNode({ visitor: true, placement: 'ring' }), {
+    code: 'PLACEMENT_INVALID'
+  })
   const data = temporaryFolder(t)
   const home = await createNode({ data, n: 1 })
   await home.set('key', 1).finally(() => home.stop())

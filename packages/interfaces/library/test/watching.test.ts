@@ -13,7 +13,10 @@ async function next(changes: AsyncGenerator<Change, void, void>): Promise<Change
 }
 
 /** Follows an object until the condition holds for a state. Returns the values on the way. */
-async function until(changes: AsyncGenerator<Change, void, void>, isLast: (change: Change) => boolean) {
+async function until(
+  changes: AsyncGenerator<Change, void, void>,
+  isLast: (change: Change) => boolean
+) {
   const seen: unknown[] = []
   for (;;) {
     const change = await next(changes)
@@ -67,7 +70,9 @@ describe('a watcher', () => {
 describe('an object with onGet', () => {
   it('that deletes itself when it is read shows nothing to a watcher, and is still there for a get', async (t) => {
     const { client } = clusterOf(t, {}).member(0)
-    await client.put('k', { code: `export default { onGet() { comet.deleteSelf(); return 'secret' } }` })
+    await client.put('k', {
+      code: `export default { onGet() { comet.deleteSelf(); return 'secret' } }`
+    })
     const changes = client.watch('k')
     const { value, error } = await next(changes)
     assert.deepEqual([value, error?.code], [undefined, 'METHOD_WRITES'])
@@ -121,7 +126,10 @@ describe('a watch', () => {
     assert.equal(node.watchers, 3)
     await byReturn.return()
     left.abort()
-    assert.deepEqual([(await waiting[0])?.done, (await waiting[1])?.done, node.watchers], [true, true, 1])
+    assert.deepEqual(
+      [(await waiting[0])?.done, (await waiting[1])?.done, node.watchers],
+      [true, true, 1]
+    )
     await driver.stop()
     assert.equal((await waiting[2])?.done, true)
     assert.throws(() => client.watch(''), { code: 'KEY_INVALID' })

@@ -12,7 +12,11 @@ import { type TestContext, test } from 'node:test'
 import type { Webhook } from '@halley/cores'
 import { decodeValue } from '@halley/model'
 import { isPublic, type Resolve } from '../src/driver/webhooks/addresses.ts'
-import { type DestinationOptions, destinationsOf, settingsOf } from '../src/driver/webhooks/destinations.ts'
+import {
+  type DestinationOptions,
+  destinationsOf,
+  settingsOf
+} from '../src/driver/webhooks/destinations.ts'
 import { Poster } from '../src/driver/webhooks/poster.ts'
 
 const KEYS = [Buffer.alloc(24, 1), Buffer.alloc(64, 2)]
@@ -37,11 +41,25 @@ async function receiver(
 
 const LOOPBACK: Resolve = async () => [{ address: '127.0.0.1', family: 4 }]
 
-function posterFor(t: TestContext, options: Omit<DestinationOptions, 'classes'>, resolve = LOOPBACK) {
+function posterFor(
+  t: TestContext,
+  options: Omit<DestinationOptions, 'classes'>,
+  resolve = LOOPBACK
+) {
   const poster = new Poster(destinationsOf({ shop: { classes: ['*'], ...options } }), resolve)
   t.after(() => poster.close())
-  return async (webhook: Partial<Webhook> = {}, now?: () => number): Promise<Record<string, unknown>> => {
-    const usual = { id: 'msg_1', from: 'a', destination: 'shop', method: 'POST', path: '', timeoutMs: 60_000 }
+  return async (
+    webhook: Partial<Webhook> = {},
+    now?: () => number
+  ): Promise<Record<string, unknown>> => {
+    const usual = {
+      id: 'msg_1',
+      from: 'a',
+      destination: 'shop',
+      method: 'POST',
+      path: '',
+      timeoutMs: 60_000
+    }
     const result = await poster.post({ ...usual, ...webhook }, now)
     return 'body' in result && result.body ? { ...result, body: decodeValue(result.body) } : result
   }
@@ -53,7 +71,10 @@ test('the timestamp and the date of a retry go by the time of the cluster', asyn
     response.writeHead(503, { 'retry-after': new Date(time + 7_000).toUTCString() }).end()
   )
   const { retryAfterMs } = await posterFor(t, { url })({}, () => time)
-  assert.deepEqual([requests[0]?.headers['webhook-timestamp'], retryAfterMs], [String(time / 1_000), 7_000])
+  assert.deepEqual(
+    [requests[0]?.headers['webhook-timestamp'], retryAfterMs],
+    [String(time / 1_000), 7_000]
+  )
 })
 
 test('a request has its id, the credentials, and a signature for each secret', async (t) => {
@@ -91,7 +112,11 @@ test('a destination has its own time-out, and may want its key in quotes', async
   const { headers } = requests[0]!
   assert.deepEqual([headers['idempotency-key'], headers['webhook-id']], ['"msg_1"', 'msg_1'])
   const usual = { url, classes: ['*'] }
-  const all = destinationsOf({ a: usual, b: { ...usual, timeout: '2m' }, c: { ...usual, timeout: 500 } })
+  const all = destinationsOf({
+    a: usual,
+    b: { ...usual, timeout: '2m' },
+    c: { ...usual, timeout: 500 }
+  })
   assert.deepEqual([...settingsOf(all).destinationTimeouts!.values()], [undefined, 120_000, 500])
 })
 
@@ -124,7 +149,9 @@ test('a name is connected to a private address only if the operator allows that,
   const { port, requests } = await receiver(t)
   const url = `http://shop.test:${port}`
   for (const address of ['127.0.0.1', '::ffff:127.0.0.1', '::1']) {
-    const post = posterFor(t, { url }, async () => [{ address, family: address.includes(':') ? 6 : 4 }])
+    const post = posterFor(t, { url }, async () => [
+      { address, family: address.includes(':') ? 6 : 4 }
+    ])
     assert.match(String((await post()).problem), /only to private addresses/)
   }
   assert.equal(requests.length, 0)
@@ -186,7 +213,10 @@ test('a receiver that hangs costs one attempt, and a status stands whatever beco
     /^the connection to the destination failed/
   )
   const head = { status: 200, retryAfterMs: undefined }
-  assert.deepEqual(await post({ path: 'trickles', timeoutMs: 1_000 }), { ...head, missingBody: 'cut-off' })
+  assert.deepEqual(await post({ path: 'trickles', timeoutMs: 1_000 }), {
+    ...head,
+    missingBody: 'cut-off'
+  })
   assert.deepEqual(await post({ path: 'breaks' }), { ...head, missingBody: 'cut-off' })
   assert.deepEqual(await post({ path: 'floods' }), { ...head, missingBody: 'too-large' })
   await Promise.all(closed)
@@ -212,7 +242,9 @@ test('a 2xx stands whatever its headers and its encoding', async (t) => {
     'hello'
   ]
   const texts = [...responses.map(([text]) => text), ...failures]
-  const { url } = await receiver(t, (response, path) => response.socket?.end(texts[Number(path.slice(1))]!))
+  const { url } = await receiver(t, (response, path) =>
+    response.socket?.end(texts[Number(path.slice(1))]!)
+  )
   const post = (text: string) => posterFor(t, { url })({ path: String(texts.indexOf(text)) })
   for (const [text, expected] of responses)
     assert.partialDeepStrictEqual(await post(text), expected, text.slice(0, 80))
@@ -237,9 +269,14 @@ test('a response becomes a value, without the credentials that it repeats', asyn
       '123456789.123456789',
       '\ufeff9007199254740993e0'
     ].map((rounded) => [json, rounded, rounded] as const),
-    ...['1e999', '[-1e999]', '1e-999', '{"id":12345678901234567890}', '{"a":1,"a":2}', '"\\ud800"'].map(
-      (lossy) => [json, lossy, lossy] as const
-    ),
+    ...[
+      '1e999',
+      '[-1e999]',
+      '1e-999',
+      '{"id":12345678901234567890}',
+      '{"a":1,"a":2}',
+      '"\\ud800"'
+    ].map((lossy) => [json, lossy, lossy] as const),
     [json, nested(30_000), nested(30_000)],
     [json, nested(64), nested(64)],
     [{}, '[1]', '[1]'],
@@ -276,7 +313,9 @@ test('credentials come from files and the environment, and no error repeats one'
   for (const [wrong, message] of [
     [{ url: `ftp://shop.test/${TOKEN}` }, /has to begin with https/],
     [{ url: 'https://user:sk_0123@shop.test' }, /user or a password/],
-    ...[30, '30', '1h', null].map((timeout) => [{ timeout }, /"timeout" has to be from 100 ms/] as const),
+    ...[30, '30', '1h', null].map(
+      (timeout) => [{ timeout }, /"timeout" has to be from 100 ms/] as const
+    ),
     [{ mask: ['abc'] }, /at least 6 characters/],
     [{ classes: [] }, /"classes" has to list/],
     [{ class: 'order' }, /no field "class"/],

@@ -26,7 +26,9 @@ async function nodeWith(t: TestContext, keys: number) {
   const node = await createNode({ n: 1, r: 1, w: 1 })
   t.after(() => node.stop())
   for (let at = 0; at < keys; at += 100)
-    await Promise.all(Array.from({ length: 100 }, (_, more) => node.put(`key-${at + more}`, { value: 1 })))
+    await Promise.all(
+      Array.from({ length: 100 }, (_, more) => node.put(`key-${at + more}`, { value: 1 }))
+    )
   return node
 }
 

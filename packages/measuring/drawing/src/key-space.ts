@@ -102,7 +102,10 @@ function summaryOf(nodes: KeySpace['nodes'], key: KeySpace['key']): string {
   return `${all}. Copies of ${key.name} are at ${names.join(', ') || 'none of them'}`
 }
 
-function drawKey({ name, position, holders }: NonNullable<KeySpace['key']>, at: ReadonlyMap<string, Point>) {
+function drawKey(
+  { name, position, holders }: NonNullable<KeySpace['key']>,
+  at: ReadonlyMap<string, Point>
+) {
   const [x, y] = pointAt(position ?? 0, position === undefined ? 0 : KEY_RADIUS)
   const lines = holders.flatMap((holder) => {
     const [x2, y2] = at.get(holder) ?? []
@@ -226,7 +229,8 @@ function spreadLabels(nodes: readonly Place[]): number[] {
   for (let pass = 0; pass < 50; pass++) {
     for (const [rank, index] of order.entries()) {
       const next = order[(rank + 1) % order.length] as number
-      const gap = (places[next] as number) - (places[index] as number) + (rank === order.length - 1 ? 1 : 0)
+      const gap =
+        (places[next] as number) - (places[index] as number) + (rank === order.length - 1 ? 1 : 0)
       if (next === index || gap >= room) continue
       const missing = (room - gap) / 2
       places[index] = (places[index] as number) - missing

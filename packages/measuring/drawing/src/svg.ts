@@ -20,8 +20,12 @@ export function svgText({ name, attributes, children }: SvgElement): string {
   const given = Object.entries(
     name === 'svg' ? { xmlns: 'http://www.w3.org/2000/svg', ...attributes } : attributes
   )
-  const written = given.map(([attribute, value]) => ` ${attribute}="${escaped(String(value))}"`).join('')
-  const inner = children.map((child) => (typeof child === 'string' ? escaped(child) : svgText(child)))
+  const written = given
+    .map(([attribute, value]) => ` ${attribute}="${escaped(String(value))}"`)
+    .join('')
+  const inner = children.map((child) =>
+    typeof child === 'string' ? escaped(child) : svgText(child)
+  )
   return `<${name}${written}>${inner.join('')}</${name}>`
 }
 

@@ -17,7 +17,9 @@ export function createDemand(phase: Phase, beganAt: number, objects: number, ran
   let planned = 0
   const nextAt = (now: number, nodesOnline: number): number | undefined => {
     if (lookups !== undefined)
-      return planned < lookups ? beganAt + ((planned++ + 0.5) * phase.duration) / lookups : undefined
+      return planned < lookups
+        ? beganAt + ((planned++ + 0.5) * phase.duration) / lookups
+        : undefined
     const perMs = rate === undefined ? Math.max(1, nodesOnline) / every : rate / 1_000
     const next = now - Math.log(1 - random.next()) / perMs
     return next < beganAt + phase.duration ? next : undefined

@@ -4,7 +4,8 @@ import { CodedError } from '@halley/model'
 /** docs/reference/errors.md is generated from this table. */
 export const LAB_ERRORS = {
   DATA_INVALID: {
-    means: 'a trace or a file of round trips is malformed, or does not fit its experiment; details: variant',
+    means:
+      'a trace or a file of round trips is malformed, or does not fit its experiment; details: variant',
     advice: 'The message names the file, and says what to change.'
   },
   DATA_UNREADABLE: {
@@ -36,7 +37,8 @@ export const LAB_ERRORS = {
   },
   RUN_FAILED: {
     means: 'a run of an experiment failed; details: variant, seed',
-    advice: 'The message says why. The runs before it are kept: the same command resumes from there.'
+    advice:
+      'The message says why. The runs before it are kept: the same command resumes from there.'
   }
 } as const
 

@@ -104,7 +104,14 @@ export async function runExperiment(
   const [misspelt] = Object.keys(unknown)
   if (misspelt !== undefined)
     throw new TypeError(
-      unknownName('runExperiment', misspelt, ['out', 'replace', 'on', 'threads', 'signal', 'onProgress'])
+      unknownName('runExperiment', misspelt, [
+        'out',
+        'replace',
+        'on',
+        'threads',
+        'signal',
+        'onProgress'
+      ])
     )
   if (threads !== undefined && !(Number.isInteger(threads) && threads > 0))
     throw new RangeError(`threads is ${threads}; allowed: a whole number from 1`)
@@ -119,7 +126,10 @@ export async function runExperiment(
   const progress = ({ share }: { share: number }) => onProgress?.(share)
   const options = { folder, on, replace, threads, text, signal, progress }
   const read = () => readExperiment(text, file, metricFault, on)
-  const study = await runInFolder(typeof experiment === 'string' ? read() : withoutLines(read), options)
+  const study = await runInFolder(
+    typeof experiment === 'string' ? read() : withoutLines(read),
+    options
+  )
   return { ...(await readResults(folder)), verdicts: verdictsOf(study) }
 }
 
@@ -141,11 +151,13 @@ async function load(name: string): Promise<{ readonly file: string; readonly tex
   // A character has at most three bytes, and a byte order mark may precede them.
   const maxBytes = 3 * (MAX_CHARACTERS + 1)
   const bytes = await readWhole(file, maxBytes).catch((error: Error) => {
-    if (error instanceof FileTooLarge) throw new ExperimentError(file, [{ line: 0, text: TOO_LONG }])
+    if (error instanceof FileTooLarge)
+      throw new ExperimentError(file, [{ line: 0, text: TOO_LONG }])
     throw new LabError('DATA_UNREADABLE', `cannot read ${file}: ${error.message}`, { file }, error)
   })
   const text = decodeText(bytes)
-  if (text === undefined) throw new ExperimentError(file, [{ line: 0, text: `the file ${NOT_UTF8}` }])
+  if (text === undefined)
+    throw new ExperimentError(file, [{ line: 0, text: `the file ${NOT_UTF8}` }])
   return { file, text }
 }
 

@@ -16,8 +16,17 @@ import { sessionsFor } from './overlay/trace-fit.ts'
 export type ScriptStep = { readonly at: number } & (
   | { readonly type: 'come'; readonly node: number }
   /** `isLost`: the node does not come back, and its data is lost. `isGraceful`: it shuts down in good order. */
-  | { readonly type: 'leave'; readonly node: number; readonly isLost: boolean; readonly isGraceful: boolean }
-  | ({ readonly type: 'ask'; readonly from: number; readonly isMeasured: boolean } & ClientOperation)
+  | {
+      readonly type: 'leave'
+      readonly node: number
+      readonly isLost: boolean
+      readonly isGraceful: boolean
+    }
+  | ({
+      readonly type: 'ask'
+      readonly from: number
+      readonly isMeasured: boolean
+    } & ClientOperation)
   | { readonly type: 'phase'; readonly phase: Phase; readonly startsMeasuring: boolean }
 )
 
@@ -98,7 +107,11 @@ export class Script {
 
   /** All events, in order. */
   *acts(): Generator<ScriptStep> {
-    for (let run = this.#queue.next(); run && this.#queue.now < this.lasts; run = this.#queue.next())
+    for (
+      let run = this.#queue.next();
+      run && this.#queue.now < this.lasts;
+      run = this.#queue.next()
+    )
       yield* run()
   }
 
@@ -146,7 +159,8 @@ export class Script {
     const isSame = this.#phase.churn.identity === 'same' && !isPermanent
     if (!isPermanent) {
       const next = isSame ? node : this.#create()
-      if (this.#trace === undefined) this.#queue.add(at + this.#churn.absence(), () => this.#arrive(next))
+      if (this.#trace === undefined)
+        this.#queue.add(at + this.#churn.absence(), () => this.#arrive(next))
       else {
         this.#trace[next] = this.#trace[node] as Session[]
         this.#rejoin(next)
@@ -176,7 +190,9 @@ export class Script {
     const failing = Math.round(phase.failures * this.#online.length)
     for (let count = 0; count < failing; count++)
       yield this.#leave(this.#random.churn.pick(this.#online), true)
-    this.#scheduleRequest(createDemand(phase, this.#queue.now, phase.workload.objects, this.#random.work))
+    this.#scheduleRequest(
+      createDemand(phase, this.#queue.now, phase.workload.objects, this.#random.work)
+    )
   }
 
   #scheduleRequest(demand: Demand): void {

@@ -42,11 +42,16 @@ export class Users {
   /** How many of the first `before` puts are missing in an answer. */
   missedBy(context: VersionVector, key: string, before: number): number {
     const { puts, dropped } = this.#known(key)
-    return puts.slice(0, Math.max(0, before - dropped)).filter((put) => !descends(context, put)).length
+    return puts.slice(0, Math.max(0, before - dropped)).filter((put) => !descends(context, put))
+      .length
   }
 
   #known(key: string): ObjectHistory {
-    return this.#objects.getOrInsertComputed(key, () => ({ context: EMPTY_VECTOR, puts: [], dropped: 0 }))
+    return this.#objects.getOrInsertComputed(key, () => ({
+      context: EMPTY_VECTOR,
+      puts: [],
+      dropped: 0
+    }))
   }
 }
 

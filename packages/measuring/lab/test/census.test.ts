@@ -16,7 +16,11 @@ async function crawl(t: TestContext, network: Network, limit = 100, more: Partia
   const folder = temporaryFolder(t)
   const options = { rate: 1_000, limit, stopEarly: stop.signal, folder, progress: () => {} }
   const about = { bootstrap: 'a', protocol: 'asked' }
-  const { study, ...crawled } = await crawlNetwork({ ...walkerOf(network, stop), ...more }, about, options)
+  const { study, ...crawled } = await crawlNetwork(
+    { ...walkerOf(network, stop), ...more },
+    about,
+    options
+  )
   const file = (name: string) => readFileSync(join(folder, name), 'utf8')
   const rows = (name: string) =>
     file(`${name}.jsonl`)
@@ -50,7 +54,10 @@ it('takes what it could not read for neither empty nor dead', async (t) => {
     unknown: { UNSUPPORTED_TRANSPORT: 1, OUT_OF_RANGE: 1, HANDSHAKE_FAILED: 1 }
   })
   assert.deepEqual([metrics['entries.mean'], metrics.stale], [6, 0.6666666667])
-  assert.match(warnings.join(), /3 of the nodes.*1 of the routing tables.*between 33.33 % and 83.33 %/)
+  assert.match(
+    warnings.join(),
+    /3 of the nodes.*1 of the routing tables.*between 33.33 % and 83.33 %/
+  )
 })
 
 it('has no share of stale entries if it ends before it has checked any', async (t) => {
@@ -81,7 +88,10 @@ it('saves each visit, and a graph in which a stranger’s text stays text', asyn
 it('keeps whole tables in the graph of a crawl that ends at its limit', async (t) => {
   const { file } = await crawl(t, { a: [node('a', ['b', 'c'])] }, 1)
   const graph = file('graph.graphml')
-  assert.deepEqual([graph.match(/<edge /g)?.length, graph.match(/"state">unknown/g)?.length], [2, 2])
+  assert.deepEqual(
+    [graph.match(/<edge /g)?.length, graph.match(/"state">unknown/g)?.length],
+    [2, 2]
+  )
 })
 
 it('judges a node without an answer by the most telling of its addresses', async (t) => {
@@ -179,11 +189,16 @@ it('writes a row for each node that is up, with its table by bucket', async (t) 
   const nodes = Object.fromEntries(rows('nodes').map((row) => [row.id, row]))
   const countOf = (...ids: string[]) => {
     const buckets = ids.map((id) => sharedPrefixBits(positionOf('a'), positionOf(id)))
-    return nodes.a.entries.map((_: number, at: number) => buckets.filter((bucket) => bucket === at).length)
+    return nodes.a.entries.map(
+      (_: number, at: number) => buckets.filter((bucket) => bucket === at).length
+    )
   }
   assert.deepEqual(Object.keys(nodes).sort(), ['a', 'b', 'c'])
   const { entries, stale, unchecked, agent, addresses, served, isTableUnknown } = nodes.a
-  assert.deepEqual([entries, stale, unchecked], [countOf('b', 'c', 'd', 'lan'), countOf('d'), countOf('lan')])
+  assert.deepEqual(
+    [entries, stale, unchecked],
+    [countOf('b', 'c', 'd', 'lan'), countOf('d'), countOf('lan')]
+  )
   assert.deepEqual([agent, addresses, served, isTableUnknown], ['rare', ['a'], null, undefined])
   assert.deepEqual([nodes.b.isTableUnknown, nodes.c.isTableUnknown], [true, undefined])
   assert.partialDeepStrictEqual(rows('lookups')[0], {
@@ -214,7 +229,10 @@ it('names the protocol that was spoken, and the outcome of the first visit', asy
   const spoken = await crawl(t, { a: [node('a')] }, 100, { protocol: () => 'spoken' })
   const empty = await crawl(t, {}, 100, { start: [] })
   assert.deepEqual([refused.first, spoken.first, empty.first], ['REFUSED, why', 'READ', 'STOPPED'])
-  assert.partialDeepStrictEqual(refused.study.variants[0]?.settings, { bootstrap: 'a', protocol: 'asked' })
+  assert.partialDeepStrictEqual(refused.study.variants[0]?.settings, {
+    bootstrap: 'a',
+    protocol: 'asked'
+  })
   assert.partialDeepStrictEqual(spoken.study.variants[0]?.settings, { protocol: 'spoken' })
 })
 
@@ -226,7 +244,8 @@ it('keeps the results of an earlier crawl in the same folder', async (t) => {
     folder: temporaryFolder(t),
     progress: () => {}
   }
-  const crawlOf = (bootstrap: string) => crawlNetwork(walkerOf({ a: [node('a')] }), { bootstrap }, options)
+  const crawlOf = (bootstrap: string) =>
+    crawlNetwork(walkerOf({ a: [node('a')] }), { bootstrap }, options)
   await crawlOf('one')
   await assert.rejects(crawlOf('other'), { code: 'RESULTS_TAKEN', message: /earlier results/ })
 })
@@ -246,7 +265,9 @@ it('declares each attribute of the graph, and gives a node those that are known'
     'entries int'
   ])
   assert.deepEqual(
-    graph.match(/<node .*/g)?.map((line) => line.replace(/<data key="(\w+)">(.*?)<\/data>/g, ' $1=$2')),
+    graph
+      .match(/<node .*/g)
+      ?.map((line) => line.replace(/<data key="(\w+)">(.*?)<\/data>/g, ' $1=$2')),
     [
       '<node id="a"> state=up outcome=READ addresses=a agent=x ms=1 entries=1</node>',
       '<node id="b"> state=unreachable outcome=TIMEOUT addresses=one two</node>'
@@ -267,7 +288,10 @@ it('says why it has found only one node', async (t) => {
   assert.match(`${await why(mute('a'))}`, /could not be read \(TIMEOUT\)$/)
   const client: Link = { ...node('a'), nearest: async () => ({ outcome: 'NO_PROTOCOL' }) }
   const wrong = await why(client, { protocol: () => '/a', offered: () => ['/b', '/c'] })
-  assert.match(`${wrong}`, /does not serve \/a, .*; it serves \/b and \/c, which --protocol selects$/)
+  assert.match(
+    `${wrong}`,
+    /does not serve \/a, .*; it serves \/b and \/c, which --protocol selects$/
+  )
 })
 
 it('calls no table empty, and no network small, if nodes may hold entries back', async (t) => {
@@ -275,16 +299,25 @@ it('calls no table empty, and no network small, if nodes may hold entries back',
   const alone = await crawl(t, { a: [node('a'), node('a')] }, 100, hiding)
   assert.deepEqual([alone.outcomes.up, alone.rows('visits').length], [{ NO_ENTRIES: 1 }, 1])
   assert.equal(alone.rows('nodes')[0].isTableUnknown, true)
-  assert.match(`${alone.warnings[0]}`, /it names no other node; no node named as many as 2 .*: some hide$/)
+  assert.match(
+    `${alone.warnings[0]}`,
+    /it names no other node; no node named as many as 2 .*: some hide$/
+  )
   const pair = await crawl(t, { a: [node('a', ['b'])], b: [node('b', ['a'])] }, 100, hiding)
   assert.match(`${pair.warnings}`, /^no node named as many as 2 others/)
   const three = { a: [node('a', ['b', 'c'])], b: [node('b', ['a'])], c: [node('c', ['a'])] }
   assert.deepEqual((await crawl(t, three, 100, hiding)).warnings, [])
-  assert.deepEqual((await crawl(t, { a: [mute('a')] }, 100, hiding)).warnings.join().match(/hide/), null)
+  assert.deepEqual(
+    (await crawl(t, { a: [mute('a')] }, 100, hiding)).warnings.join().match(/hide/),
+    null
+  )
 })
 
 it('has the number of nodes and their software in its report', async (t) => {
-  const { file } = await crawl(t, { a: [{ ...node('a', ['b', 'c']), agent: '<x>' }], b: [node('b')] })
+  const { file } = await crawl(t, {
+    a: [{ ...node('a', ['b', 'c']), agent: '<x>' }],
+    b: [node('b')]
+  })
   assert.match(
     file('report.html'),
     /3 found, 2 up.*<td>unreachable<\/td><td>TIMEOUT<\/td><td>1<.*>&#60;x&#62;<\/span><\/td><td>1<\/td><td>50 %/s
@@ -306,17 +339,28 @@ it('has each visit on disk at once, so that a killed crawl gives a report and is
   await crawlNetwork({ ...walker, open }, about, options)
   appendFileSync(join(killed, 'visits.jsonl'), '{"at":')
   const { outcomes, study } = await reportInterrupted(killed)
-  assert.deepEqual(outcomes, { up: { READ: 2 }, unreachable: { TIMEOUT: 1 }, unknown: { NO_ADDRESS: 1 } })
-  assert.match(`${study.variants[0]?.results[0]?.warnings[0]}`, /was killed; these are the \d visits/)
+  assert.deepEqual(outcomes, {
+    up: { READ: 2 },
+    unreachable: { TIMEOUT: 1 },
+    unknown: { NO_ADDRESS: 1 }
+  })
+  assert.match(
+    `${study.variants[0]?.results[0]?.warnings[0]}`,
+    /was killed; these are the \d visits/
+  )
   assert.match(readFileSync(join(killed, 'lookups.jsonl'), 'utf8'), /"key":"dd".*"hops":2/)
-  await assert.rejects(reportInterrupted(killed), { code: 'RESULTS_INVALID', message: /its report already/ })
+  await assert.rejects(reportInterrupted(killed), {
+    code: 'RESULTS_INVALID',
+    message: /its report already/
+  })
 
   let aside = ''
   const moved = (to: string) => {
     aside = to
   }
   await crawlNetwork(walkerOf({ a: [node('ee')] }), about, { ...options, folder: again, moved })
-  const idsIn = (one: string) => readFileSync(join(one, 'nodes.jsonl'), 'utf8').match(/(?<="id":")\w+/g)
+  const idsIn = (one: string) =>
+    readFileSync(join(one, 'nodes.jsonl'), 'utf8').match(/(?<="id":")\w+/g)
   assert.deepEqual([idsIn(again), idsIn(aside)], [['ee'], ['aa', 'bb']])
   assert.equal(readFileSync(join(again, 'visits.jsonl'), 'utf8').split('\n').length, 2)
 })

@@ -45,7 +45,8 @@ for (const kind of [
     const times = (mean: string) => `{ distribution: ${kind}, mean: ${mean} }`
     for (const absences of ['', `, absences: ${times('2 h')}`]) {
       const { departures, online } = course(`sessions: ${times('1 h')}${absences}`)
-      for (const share of departures) assert.ok(Math.abs(share - 0.5) < 0.035, `${departures}${absences}`)
+      for (const share of departures)
+        assert.ok(Math.abs(share - 0.5) < 0.035, `${departures}${absences}`)
       assert.ok(Math.abs(online - 1) < 0.025, `${online}${absences}`)
     }
   })
@@ -59,7 +60,9 @@ test('a phase with other churn starts as it says, in both simulators', async () 
   const departures = async (start: string) => {
     const churn = `{ start: ${start}, sessions: { distribution: constant, mean: 1 h } }`
     const phases = `phases: [{ duration: 1 s }, { duration: 30 min, churn: ${churn} }]`
-    const settings = settingsOf(`nodes: 200\noverlay.protocol: ring\nworkload.lookups: 1\n${phases}`)
+    const settings = settingsOf(
+      `nodes: 200\noverlay.protocol: ring\nworkload.lookups: 1\n${phases}`
+    )
     let sessions = 0
     const recorder = { lookup: () => {}, node: () => void sessions++, progress: () => {} }
     await (await runnerFor(settings, 'sim'))(settings, 1, recorder, new AbortController().signal)

@@ -15,5 +15,8 @@ test('a line beyond the limit counts as damaged, and a torn one is removed', asy
   const journal = await Journal.open(folder, 'journal.jsonl')
   const lines: object[] = []
   await journal.replay((line) => lines.push(line)).finally(() => journal.close())
-  assert.deepEqual([lines, journal.damaged, statSync(file).size], [[{ a: 1 }, long], 1, whole.length])
+  assert.deepEqual(
+    [lines, journal.damaged, statSync(file).size],
+    [[{ a: 1 }, long], 1, whole.length]
+  )
 })

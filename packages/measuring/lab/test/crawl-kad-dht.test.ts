@@ -52,7 +52,11 @@ async function scriptedNode(t: TestContext, { protocols = [KAD], identifies = tr
     script.requests.push([...(await messages.read()).subarray()])
     if (script.answer !== undefined) await messages.write(Uint8Array.from(script.answer))
   })
-  return Object.assign(script, { libp2p, address: `${libp2p.getMultiaddrs()[0]}`, id: `${libp2p.peerId}` })
+  return Object.assign(script, {
+    libp2p,
+    address: `${libp2p.getMultiaddrs()[0]}`,
+    id: `${libp2p.peerId}`
+  })
 }
 
 async function walkerFrom(t: TestContext, bootstrap: string[], protocol?: string) {
@@ -61,7 +65,12 @@ async function walkerFrom(t: TestContext, bootstrap: string[], protocol?: string
   return walker
 }
 
-async function visit(t: TestContext, { address }: { address: string }, protocol?: string, stop = t.signal) {
+async function visit(
+  t: TestContext,
+  { address }: { address: string },
+  protocol?: string,
+  stop = t.signal
+) {
   const walker = await walkerFrom(t, [address], protocol)
   const traffic = { requests: 0, timeouts: 0 }
   const link = (await walker.open(address, traffic, stop)) as Link
@@ -83,8 +92,14 @@ it('introduces itself, asks for a node’s own key, and hangs up', async (t) => 
 
   node.answer = [...peer(`${peerId}`), ...peer(OTHER)]
   const key = keyOf(node.id)
-  assert.deepEqual(await ask(), { target: positionOf(key), contacts: [{ id: OTHER, addresses: [] }] })
-  assert.deepEqual([node.requests, traffic], [[[8, 4, ...field(2, key)]], { requests: 1, timeouts: 0 }])
+  assert.deepEqual(await ask(), {
+    target: positionOf(key),
+    contacts: [{ id: OTHER, addresses: [] }]
+  })
+  assert.deepEqual(
+    [node.requests, traffic],
+    [[[8, 4, ...field(2, key)]], { requests: 1, timeouts: 0 }]
+  )
   const [connection] = node.libp2p.getConnections()
   await until(() =>
     connection!.streams.every((one) => one.protocol !== KAD || one.remoteWriteStatus === 'closed')
@@ -123,9 +138,20 @@ it('reads the peers of an answer, skips what else it has, and refuses a damaged 
     ...[8, 4, 80, 200, 1],
     ...field(9, field(1, keyOf(node.id))),
     ...field(8, field(2, multiaddr('/ip4/127.0.0.1/tcp/1').bytes)),
-    ...peer(OTHER, `/ip4/127.0.0.1/tcp/1/p2p/${OTHER}`, '/dnsaddr/halley.invalid', [255, 255, 3], slashed)
+    ...peer(
+      OTHER,
+      `/ip4/127.0.0.1/tcp/1/p2p/${OTHER}`,
+      '/dnsaddr/halley.invalid',
+      [255, 255, 3],
+      slashed
+    )
   ]
-  const addresses = ['/ip4/127.0.0.1/tcp/1', `/dnsaddr/halley.invalid/p2p/${OTHER}`, 'ffff03', '3503612f62']
+  const addresses = [
+    '/ip4/127.0.0.1/tcp/1',
+    `/dnsaddr/halley.invalid/p2p/${OTHER}`,
+    'ffff03',
+    '3503612f62'
+  ]
   assert.deepEqual((await ask()).contacts, [{ id: OTHER, addresses }])
   assert.equal(walker.obstacleTo('ffff03'), 'UNSUPPORTED_TRANSPORT')
 
@@ -191,9 +217,12 @@ it('speaks the protocol that it is given, also with a node that does not identif
   assert.deepEqual([given.link.agent, (await given.ask()).contacts], [undefined, []])
   assert.match(JSON.stringify(await (await visit(t, nameless)).ask()), /"NO_PROTOCOL","detail"/)
   assert.deepEqual(await (await visit(t, without)).ask(), { outcome: 'NO_PROTOCOL' })
-  assert.partialDeepStrictEqual(await (await visit(t, await scriptedNode(t), '/other/kad/1')).ask(), {
-    outcome: 'NO_PROTOCOL'
-  })
+  assert.partialDeepStrictEqual(
+    await (await visit(t, await scriptedNode(t), '/other/kad/1')).ask(),
+    {
+      outcome: 'NO_PROTOCOL'
+    }
+  )
 })
 
 it('chooses, of several DHTs, the one in which the first node names most nodes that it can dial', async (t) => {
@@ -222,7 +251,9 @@ it('dials more addresses at once than libp2p would queue', async (t) => {
     for (const server of servers) server.close()
   })
   await Promise.all(servers.map((server) => once(server, 'listening')))
-  const addresses = servers.map((server) => `/ip4/127.0.0.1/tcp/${(server.address() as AddressInfo).port}`)
+  const addresses = servers.map(
+    (server) => `/ip4/127.0.0.1/tcp/${(server.address() as AddressInfo).port}`
+  )
   const walker = await walkerFrom(t, [`${addresses[0]}/p2p/${OTHER}`])
   assert.equal(walker.hasSpareSockets?.(), true)
   const failures = await Promise.all(
@@ -268,7 +299,9 @@ it('stays in the kind of network in which it began', async (t) => {
     await crawl.run(() => {})
     return crawl.visits.map(({ outcome }) => outcome).sort()
   }
-  assert.deepEqual(await outcomesFrom(`${HOSTS.public}/udp/1/quic-v1/p2p/${OTHER}`), ['OUT_OF_RANGE'])
+  assert.deepEqual(await outcomesFrom(`${HOSTS.public}/udp/1/quic-v1/p2p/${OTHER}`), [
+    'OUT_OF_RANGE'
+  ])
   assert.deepEqual(node.requests, [])
   assert.deepEqual(await outcomesFrom(node.address), ['OUT_OF_RANGE', 'READ'])
 })

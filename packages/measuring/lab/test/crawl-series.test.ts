@@ -48,7 +48,9 @@ function world(t: TestContext, schedule: Schedule) {
         .rows('sessions.csv')
         .map(([id, start, , state, seconds, isKnown]) => {
           const from = (Date.parse(start!) - ZERO) / MINUTE
-          const [begin, end] = [from, from + Number(seconds) / 60].map((minute) => Math.round(minute) + 0)
+          const [begin, end] = [from, from + Number(seconds) / 60].map(
+            (minute) => Math.round(minute) + 0
+          )
           return `${id} ${isKnown === 'true' ? '' : '?'}${begin}-${end} ${state}`
         })
         .sort(),
@@ -75,13 +77,16 @@ function world(t: TestContext, schedule: Schedule) {
       })
     }
   }
-  const isUp = (id: string) => (schedule[id] ?? []).filter((minute) => minute <= self.minute).length % 2 === 1
+  const isUp = (id: string) =>
+    (schedule[id] ?? []).filter((minute) => minute <= self.minute).length % 2 === 1
   const walker: Walker = {
     ...walkerOf({}),
     protocol: () => '/kad/1',
     open: async (address) =>
       self.fault(address) ??
-      (isUp(address) ? node(address, Object.keys(schedule).filter(isUp), 100) : { outcome: 'TIMEOUT' })
+      (isUp(address)
+        ? node(address, Object.keys(schedule).filter(isUp), 100)
+        : { outcome: 'TIMEOUT' })
   }
   // The time of a visit is then exactly that of its crawl.
   // A second mock of the method would outlast the test, so tests change this one.
@@ -133,7 +138,9 @@ it('gives the sessions of a schedule, their median, and a trace', async (t) => {
   assert.match(net.file('report.html'), /median session seen:<\/b> 20 min \(at least 0 s\), from 4/)
   const trace = readTrace(join(net.folder, 'sessions.csv'), assert.fail)
   assert.deepEqual(
-    trace.map((sessions) => sessions.map(({ from, to }) => `${from / MINUTE}-${to / MINUTE}`).join()).sort(),
+    trace
+      .map((sessions) => sessions.map(({ from, to }) => `${from / MINUTE}-${to / MINUTE}`).join())
+      .sort(),
     ['0-15', '0-Infinity', '45-Infinity', '5-25,35-45', '5-35']
   )
 })
@@ -232,7 +239,9 @@ for (const [who, count, stays] of [
 it('dials again if its link may have returned while it asked the witnesses', async (t) => {
   const walker = walkerOf({ a: [{ outcome: 'TIMEOUT' }, node('a')], e: [node('e')] })
   const open = checkingUplink(walker, ['b', 'c', 'd', 'e'])
-  assert.partialDeepStrictEqual(await open('a', { requests: 0, timeouts: 0 }, t.signal), { id: 'a' })
+  assert.partialDeepStrictEqual(await open('a', { requests: 0, timeouts: 0 }, t.signal), {
+    id: 'a'
+  })
 })
 
 it('dates a visit by its start, but a session of the first crawl by the start of that', async (t) => {
@@ -283,7 +292,10 @@ it('keeps no session open that an unfinished crawl has dialled in vain, but thos
     writeFileSync(join(net.folder, 'journal.jsonl'), kept.join('') + more)
     const { sessions } = await reportSeries(net.folder)
     const open = net.sessions().filter((one) => one.endsWith('open'))
-    assert.deepEqual([sessions.open, sessions.lost], [open.length, net.sessions().length - open.length])
+    assert.deepEqual(
+      [sessions.open, sessions.lost],
+      [open.length, net.sessions().length - open.length]
+    )
     return open.map((one) => one.split(' ')[0]).join()
   }
   const hasAnswered = (line: string) => line.includes('"id"')
@@ -356,7 +368,10 @@ it('keeps the answers of a crawl that Ctrl-C or a kill has cut short, and makes 
   const files = () => ['sessions.csv', 'crawls.csv', 'agents.csv'].map(net.file)
   const live = files()
   appendFileSync(join(net.folder, 'journal.jsonl'), '\0\0\0\n7\n')
-  assert.match((await reportSeries(net.folder)).warnings.join(), /damaged lines of the journal \(2\)/)
+  assert.match(
+    (await reportSeries(net.folder)).warnings.join(),
+    /damaged lines of the journal \(2\)/
+  )
   assert.deepEqual(files(), live)
 })
 
@@ -373,11 +388,17 @@ it('says that --limit prevents a median, and opens no session for a node beyond 
   Object.assign(net.walker, { start: [{ address: 'a' }, { address: 'b' }] })
   const summary = await net.run(0, 10, { limit: 1 })
   assert.deepEqual(net.sessions(), ['a ?0-10 open'])
-  assert.match(Object.fromEntries(summaryRows(summary))['median session seen']!, /^unknown: .*--limit/)
+  assert.match(
+    Object.fromEntries(summaryRows(summary))['median session seen']!,
+    /^unknown: .*--limit/
+  )
 })
 
 /** Answers each query under a new id. */
-const fickle = (id: string): Link => ({ ...node(id), nearest: async () => ({ outcome: 'OTHER_ID' }) })
+const fickle = (id: string): Link => ({
+  ...node(id),
+  nearest: async () => ({ outcome: 'OTHER_ID' })
+})
 
 it('has a session for exactly the nodes that the census counts, also after a kill', async (t) => {
   const net = world(t, { a: [0], restarts: [0], fickle: [0] })
@@ -388,7 +409,10 @@ it('has a session for exactly the nodes that the census counts, also after a kil
     return address === 'restarts' ? (firstAnswer.pop() ?? node('after')) : undefined
   }
   await net.run(0, 10)
-  const seen = () => [net.sessions(), net.rows('crawls.csv').map((row) => `${row[4]} up, ${row[8]} joined`)]
+  const seen = () => [
+    net.sessions(),
+    net.rows('crawls.csv').map((row) => `${row[4]} up, ${row[8]} joined`)
+  ]
   const expected = [['a ?0-10 open', 'after ?0-10 open'], Array(2).fill('2 up, 0 joined')]
   assert.deepEqual(seen(), expected)
   writeFileSync(join(net.folder, 'journal.jsonl'), net.file('journal.jsonl').slice(0, -5))
@@ -431,13 +455,18 @@ for (const [name, shape, misbehaving] of [
       [summary.median, begun],
       [summary.medianRemaining, running]
     ] as const) {
-      const lengths = real.map(({ from, to }) => (to - Math.max(0, from)) * MINUTE).sort((a, b) => a - b)
+      const lengths = real
+        .map(({ from, to }) => (to - Math.max(0, from)) * MINUTE)
+        .sort((a, b) => a - b)
       const truth = quantile(lengths, 0.5)
       const said = JSON.stringify({ truth, ms, low, high, sessions })
       assert.ok(low! <= truth && truth <= high! && high! - low! <= 2 * truth, said)
       assert.ok(Math.abs(ms! - truth) <= 10 * MINUTE && Math.abs(sessions - real.length) <= 5, said)
     }
-    assert.match(summaryRows(summary).join(), /only the sessions that a crawl has seen\. Short sessions/)
+    assert.match(
+      summaryRows(summary).join(),
+      /only the sessions that a crawl has seen\. Short sessions/
+    )
   })
 
 it('claims no bound that too few sessions cannot give, and allows for the error of their lengths', () => {
@@ -458,7 +487,10 @@ it('knows the length of a session to one interval, and a remaining time to half 
     [`old${id}`, [0, 11]],
     [`new${id}`, [1, 29]]
   ])
-  const { median, medianRemaining } = await world(t, { ...Object.fromEntries(nodes), a: [0] }).run(0, 30)
+  const { median, medianRemaining } = await world(t, { ...Object.fromEntries(nodes), a: [0] }).run(
+    0,
+    30
+  )
   assert.partialDeepStrictEqual(median, { low: 10 * MINUTE, high: 30 * MINUTE })
   assert.partialDeepStrictEqual(medianRemaining, { low: 10 * MINUTE, high: 20 * MINUTE })
 })
@@ -472,15 +504,24 @@ it('counts software and stale entries, and a stranger’s text stays text', asyn
       : undefined
   await net.run(0, 0)
   assert.deepEqual(net.rows('crawls.csv')[0]?.slice(3, 8), ['complete', '3', '1', '1', '0.3333'])
-  assert.deepEqual(net.file('agents.csv').match(/(?<=Z,).*/g), [`"'=1+1,""x""",2`, '<script>\uFFFD\uFFFD,1'])
+  assert.deepEqual(net.file('agents.csv').match(/(?<=Z,).*/g), [
+    `"'=1+1,""x""",2`,
+    '<script>\uFFFD\uFFFD,1'
+  ])
   assert.doesNotMatch(net.file('plots/software.csv'), /^"?=/m)
   assert.doesNotMatch(net.file('report.html') + net.file('plots/software.svg'), /<script|\0/)
-  assert.match(net.file('report.html'), />&#60;script&#62;\uFFFD\uFFFD<\/span><\/td><td>1<\/td><td>33.33 %/)
+  assert.match(
+    net.file('report.html'),
+    />&#60;script&#62;\uFFFD\uFFFD<\/span><\/td><td>1<\/td><td>33.33 %/
+  )
 })
 
 it('gives up if its very first crawl finds nobody', async (t) => {
   const { crawls, latest } = await world(t, {}).run(0, 99)
-  assert.deepEqual([crawls.failed, latest?.failure], [1, 'OFFLINE, TIMEOUT, and no other node answers'])
+  assert.deepEqual(
+    [crawls.failed, latest?.failure],
+    [1, 'OFFLINE, TIMEOUT, and no other node answers']
+  )
 })
 
 it('refuses a folder with other files, with another DHT, or with a running crawler', async (t) => {
@@ -488,7 +529,9 @@ it('refuses a folder with other files, with another DHT, or with a running crawl
   const taken = (message: RegExp) => ({ code: 'RESULTS_TAKEN', message })
   await net.run(0, 0)
   const running = await Journal.open(net.folder, 'journal.jsonl')
-  await assert.rejects(reportSeries(net.folder), taken(/is crawling into/)).finally(() => running.close())
+  await assert
+    .rejects(reportSeries(net.folder), taken(/is crawling into/))
+    .finally(() => running.close())
   await assert.rejects(net.run(10, 10, { dht: 'mainline' }), taken(/another DHT, \/kad\/1/))
   await assert.rejects(net.run(10, 10, { protocol: '/kad/2' }), taken(/another DHT/))
   const other = temporaryFolder(t)
@@ -520,17 +563,23 @@ it('tells slow crawls from a machine that has slept, or whose clock was set back
   const slept = ['0 begin', '0 a', '60 b', '60 end', '60 begin', '60 a', '60 new']
   assert.deepEqual(sessionsAfter(...slept), ['a ?lost', 'b ?open', 'a ?open', 'new ?open'])
   assert.deepEqual(sessionsAfter('0 begin', '0 a', '60 a', '60 end'), ['a ?lost', 'a ?open'])
-  assert.deepEqual(sessionsAfter('9 begin', '9 a', '9 end', '8 begin', '8 a'), ['a ?lost', 'a ?open'])
+  assert.deepEqual(sessionsAfter('9 begin', '9 a', '9 end', '8 begin', '8 a'), [
+    'a ?lost',
+    'a ?open'
+  ])
 })
 
 it('estimates as Kaplan and Meier, in the remission times of Freireich’s trial', () => {
   const survival = new Survival()
   for (const weeks of [6, 6, 6, 7, 10, 13, 16, 22, 23]) survival.add(weeks, 'ended')
-  for (const weeks of [6, 9, 10, 11, 17, 19, 20, 25, 32, 32, 34, 35]) survival.add(weeks, 'censored')
+  for (const weeks of [6, 9, 10, 11, 17, 19, 20, 25, 32, 32, 34, 35])
+    survival.add(weeks, 'censored')
   const steps = survival
     .copy()
     .steps()
-    .map(({ ms, share, low, high }) => [ms, ...[share, low, high].map((one) => one.toFixed(3))].join(' '))
+    .map(({ ms, share, low, high }) =>
+      [ms, ...[share, low, high].map((one) => one.toFixed(3))].join(' ')
+    )
   assert.deepEqual([steps[0], steps.at(-1)], ['6 0.857 0.620 0.952', '23 0.448 0.188 0.680'])
   assert.deepEqual(survival.quantile(0.5), { ms: 23, low: 13, high: null })
 })

@@ -47,7 +47,10 @@ it('gives up on a node that names more contacts than any table has', async () =>
   const read = async (length: number) => {
     const contacts = Array.from({ length }, (_, at) => ({ id: `${at}`, addresses: [] }))
     let queries = 0
-    const nearest = async (target: Uint8Array) => ({ target, contacts: queries++ === 0 ? contacts : [] })
+    const nearest = async (target: Uint8Array) => ({
+      target,
+      contacts: queries++ === 0 ? contacts : []
+    })
     const table = await readRoutingTable({ id: 'a', ms: 1, nearest }, (id) =>
       Uint8Array.of(id === 'a' ? 0 : 255)
     )
@@ -74,7 +77,9 @@ it('keeps what came before and with a failure, joins the addresses of an id, and
   const first = node('a', ['a', 'b@one', 'b@two', 'c'])
   const failure = { outcome: 'OTHER_ID', detail: 'why' } as const
   const nearest: Link['nearest'] = async (target, bits) =>
-    bits === 160 ? first.nearest(target, bits) : { ...failure, contacts: [{ id: 'd', addresses: [] }] }
+    bits === 160
+      ? first.nearest(target, bits)
+      : { ...failure, contacts: [{ id: 'd', addresses: [] }] }
   const table = await readRoutingTable({ ...first, nearest }, positionOf)
   const entries = table.contacts.map(({ id, addresses }) => [id, ...addresses].join('@'))
   assert.deepEqual([entries.sort(), table.failure], [['b@one@two', 'c@c', 'd'], failure])

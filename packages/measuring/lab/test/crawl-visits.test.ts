@@ -9,7 +9,12 @@ import type { Link, Walker } from '../src/crawl/walker.ts'
 import { mute, node, walkerOf } from './crawled-network.ts'
 
 function crawlOf(walker: Walker, options: Partial<CrawlOptions> = {}): Crawl {
-  return new Crawl(walker, { rate: 1e6, limit: 1_000, stopEarly: new AbortController().signal, ...options })
+  return new Crawl(walker, {
+    rate: 1e6,
+    limit: 1_000,
+    stopEarly: new AbortController().signal,
+    ...options
+  })
 }
 
 /** Returns each visit as its address and outcome. */
@@ -77,7 +82,10 @@ it('reads the table of a node with several addresses once, and closes each link'
 })
 
 it('knows a first node by its id even if it never answers', async () => {
-  const crawl = crawlOf({ ...walkerOf({}), start: [{ address: 'there', id: 'a' }, { address: 'nameless' }] })
+  const crawl = crawlOf({
+    ...walkerOf({}),
+    start: [{ address: 'there', id: 'a' }, { address: 'nameless' }]
+  })
   assert.equal((await visitsOf(crawl)).length, 4)
   assert.deepEqual([...crawl.nodes.values()], [{ id: 'a', hops: 0, addresses: ['there'] }])
 })
@@ -134,15 +142,17 @@ for (const [what, msPerPoll, expected] of [
     }
     const stop = new AbortController()
     const start = addresses(1_200).map((address) => ({ address }))
-    await crawlOf({ ...walkerOf({}), start, open }, { rate: 2_000, stopEarly: stop.signal }).run(() => {
-      // The time passes during the poll that follows.
-      queueMicrotask(() => {
-        now += msPerPoll
-      })
-      if (now < 1_200) return
-      stop.abort()
-      gate.resolve({ outcome: 'NO_ROUTE' })
-    })
+    await crawlOf({ ...walkerOf({}), start, open }, { rate: 2_000, stopEarly: stop.signal }).run(
+      () => {
+        // The time passes during the poll that follows.
+        queueMicrotask(() => {
+          now += msPerPoll
+        })
+        if (now < 1_200) return
+        stop.abort()
+        gate.resolve({ outcome: 'NO_ROUTE' })
+      }
+    )
     assert.equal(opened, expected)
   })
 

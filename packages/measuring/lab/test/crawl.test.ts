@@ -15,12 +15,15 @@ import type { RealNode } from '../src/local/node.ts'
 const NODES = 6
 
 it('finds all nodes of a kad-dht, with their programs and tables, and those that are gone', async (t) => {
-  const { settings } = readExperiment('overlay: { k: 20, refresh: 0, timeout: 60 s }', '/one.yaml').runs[0]!
+  const { settings } = readExperiment('overlay: { k: 20, refresh: 0, timeout: 60 s }', '/one.yaml')
+    .runs[0]!
   const nodes: RealNode[] = []
   t.after(() => Promise.all(nodes.map((node) => node.stop())))
   for (let number = 0; number < NODES; number++) {
     const contacts = nodes[number >> 1]?.addresses ?? []
-    nodes.push(await startKadDht((await identityOf(1, number)).privateKey, settings.overlay, contacts, false))
+    nodes.push(
+      await startKadDht((await identityOf(1, number)).privateKey, settings.overlay, contacts, false)
+    )
   }
   await nodes.pop()?.stop()
   const before = nodes.map((node) => node.contacts())
@@ -33,7 +36,8 @@ it('finds all nodes of a kad-dht, with their programs and tables, and those that
     const kept = new Set(before[number]).intersection(new Set(ids))
     assert.ok(neighbors.length > 0 && kept.isSubsetOf(new Set(neighbors)))
   }
-  for (const { id, state } of census.values()) assert.equal(state, ids.includes(id) ? 'up' : 'unreachable')
+  for (const { id, state } of census.values())
+    assert.equal(state, ids.includes(id) ? 'up' : 'unreachable')
 })
 
 it('tells a missing transport, a failed handshake and a closed port apart', async (t) => {
@@ -60,7 +64,11 @@ it('tells a missing transport, a failed handshake and a closed port apart', asyn
 
 async function crawl(bootstrap: readonly string[]) {
   await using walker = await walk({ bootstrap, agent: 'test' })
-  const crawl = new Crawl(walker, { rate: 1_000, limit: 100, stopEarly: new AbortController().signal })
+  const crawl = new Crawl(walker, {
+    rate: 1_000,
+    limit: 100,
+    stopEarly: new AbortController().signal
+  })
   await crawl.run(() => {})
   return takeCensus(crawl)
 }

@@ -8,7 +8,11 @@ export const positionOf = (id: string) => hash('sha1', id, 'buffer')
 export function node(id: string, table: readonly string[] = [], k = 8): Link {
   const all = table.map((entry) => {
     const [id = '', ...addresses] = entry.split('@')
-    return { id, addresses: addresses.length > 0 ? addresses : [id], place: positionOf(id).readUInt32BE() }
+    return {
+      id,
+      addresses: addresses.length > 0 ? addresses : [id],
+      place: positionOf(id).readUInt32BE()
+    }
   })
   return {
     id,
@@ -23,12 +27,18 @@ export function node(id: string, table: readonly string[] = [], k = 8): Link {
   }
 }
 
-export const mute = (id: string): Link => ({ ...node(id), nearest: async () => ({ outcome: 'TIMEOUT' }) })
+export const mute = (id: string): Link => ({
+  ...node(id),
+  nearest: async () => ({ outcome: 'TIMEOUT' })
+})
 
 /** What each visit to an address meets. After that, the address is silent. */
 export type Network = Record<string, (Link | Failure)[]>
 
-const OBSTACLES: Record<string, Failure['outcome']> = { quic: 'UNSUPPORTED_TRANSPORT', lan: 'OUT_OF_RANGE' }
+const OBSTACLES: Record<string, Failure['outcome']> = {
+  quic: 'UNSUPPORTED_TRANSPORT',
+  lan: 'OUT_OF_RANGE'
+}
 
 /** Begins at the address `a`. Each visit counts as two requests and one timeout, and one to `ctrl-c` aborts `stop`. */
 export function walkerOf(network: Network, stop?: AbortController): Walker {

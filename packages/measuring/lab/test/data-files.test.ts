@@ -27,7 +27,9 @@ function told(t: TestContext, readFile: (path: string, log: DataLog) => unknown)
 }
 
 /** The ten pairs of five hosts. */
-const PAIRS = [...'abcde'].flatMap((from, at) => [...'abcde'].slice(0, at).map((to) => `${from},${to},40`))
+const PAIRS = [...'abcde'].flatMap((from, at) =>
+  [...'abcde'].slice(0, at).map((to) => `${from},${to},40`)
+)
 
 test('round trips: the line counts hosts and pairs, and over a tenth of unmeasured pairs is a warning', (t) => {
   const read = told(t, readMatrix)
@@ -47,7 +49,11 @@ test('round trips: the line counts hosts and pairs, and over a tenth of unmeasur
 test('round trips: a failed formula in place of a host is refused, in any language', (t) => {
   const read = told(t, readMatrix)
   for (const row of ['#REF!,a,900', '"#REF!",a,900', '#N/A,a,900', '#BEZUG!,a,900', 'a,#NV,900'])
-    assert.throws(() => read(['from,to,rtt', row, ...PAIRS]), /data\.csv:2: .* is a failed formula/, row)
+    assert.throws(
+      () => read(['from,to,rtt', row, ...PAIRS]),
+      /data\.csv:2: .* is a failed formula/,
+      row
+    )
 })
 
 test('round trips: the name of a host may begin with #', (t) => {
@@ -91,7 +97,10 @@ test('the report of both simulators has one line for each file, whatever the num
   const [trace, file] = [join(folder, 'sessions.csv'), join(folder, 'trips.csv')]
   writeFileSync(trace, 'a,0,90\nb,0,90\nc,0,90')
   writeFileSync(file, PAIRS.slice(2).join('\n'))
-  for (const [name, workload] of Object.entries({ overlay: { lookups: 3 }, nodes: { objects: 1 } })) {
+  for (const [name, workload] of Object.entries({
+    overlay: { lookups: 3 },
+    nodes: { objects: 1 }
+  })) {
     const experiment = {
       duration: '10 s',
       seeds: 2,
@@ -100,7 +109,11 @@ test('the report of both simulators has one line for each file, whatever the num
       workload
     }
     const { warnings } = await runExperiment(experiment, { out: join(folder, name), threads: 1 })
-    assert.match(warnings.map(({ text }) => text).join(), /trips\.csv has round trips for only 8/, name)
+    assert.match(
+      warnings.map(({ text }) => text).join(),
+      /trips\.csv has round trips for only 8/,
+      name
+    )
     const report = readFileSync(join(folder, name, 'report.html'), 'utf8')
     assert.deepEqual(report.match(/(?<=<p>)\w+\.csv: \w+ \w+/g)?.sort(), [
       'sessions.csv: 3 sessions',

@@ -34,13 +34,35 @@ const rows = (length: number, row: (at: number) => string) =>
 
 test('a column that may change the meaning of a row is refused, and a note is not', (t) => {
   const start = starter(t)
-  const named = (name: string, cell: string) => start(`node,start,end,${name}\na,0,,\nb,0,9,${cell}`, TRACE)
+  const named = (name: string, cell: string) =>
+    start(`node,start,end,${name}\na,0,,\nb,0,9,${cell}`, TRACE)
   for (const column of [
-    ...['status down', 'Status U', 'event_type 0', 'online false', 'is_down true', 'type 0', 'note Offline'],
-    ...['unit min', 'start2 20', 'End.1 20', 'timezone CET', 'uptime no', ' 20', ' 2024-03-01', ' lost']
+    ...[
+      'status down',
+      'Status U',
+      'event_type 0',
+      'online false',
+      'is_down true',
+      'type 0',
+      'note Offline'
+    ],
+    ...[
+      'unit min',
+      'start2 20',
+      'End.1 20',
+      'timezone CET',
+      'uptime no',
+      ' 20',
+      ' 2024-03-01',
+      ' lost'
+    ]
   ]) {
     const [name = '', cell = ''] = column.split(' ')
-    assert.throws(() => named(name, cell), new RegExp(`data:3: column 4 .*'${cell}' may change what`), column)
+    assert.throws(
+      () => named(name, cell),
+      new RegExp(`data:3: column 4 .*'${cell}' may change what`),
+      column
+    )
   }
   for (const column of [
     'status up',
@@ -54,8 +76,14 @@ test('a column that may change the meaning of a row is refused, and a note is no
   ])
     assert.equal(named(...(column.split(' ') as [string, string])), '', column)
   assert.throws(() => named('state', 'down'), /data:3: 'down' in column 4 is none of the states/)
-  assert.throws(() => start('a,0,9,20,30', TRACE), /data:1: column 4 has no name, .* name it in a header/)
-  assert.throws(() => start('from,to,rtt,unit\na,b,40,us', MATRIX), /data:2: column 4 \('unit'\) is not read/)
+  assert.throws(
+    () => start('a,0,9,20,30', TRACE),
+    /data:1: column 4 has no name, .* name it in a header/
+  )
+  assert.throws(
+    () => start('from,to,rtt,unit\na,b,40,us', MATRIX),
+    /data:2: column 4 \('unit'\) is not read/
+  )
 })
 
 test('round trips in another unit than they are read in are refused, or get a warning', (t) => {
@@ -78,7 +106,8 @@ test('round trips in another unit than they are read in are refused, or get a wa
     assert.match(start(slow, MATRIX), /most requests exceed overlay.timeout/)
   assert.equal(start(square(80_000), `${MATRIX}\nlatency.roundTrip: 80 ms`), '')
   assert.equal(start(square(2_000), `${MATRIX}\noverlay.timeout: 3 rtt`), '')
-  for (const fine of [square(1), square(999), square('0.08 ms')]) assert.equal(start(fine, MATRIX), '')
+  for (const fine of [square(1), square(999), square('0.08 ms')])
+    assert.equal(start(fine, MATRIX), '')
 })
 
 test('a trace of which the run would see no churn is refused, or gets a warning', (t) => {
@@ -95,14 +124,20 @@ test('a trace of which the run would see no churn is refused, or gets a warning'
   const early = rows(10, (at) => `${at},0,3000`)
   assert.match(start(early, TRACE), /ends after 50 min, .* Nobody is online in the rest/)
   assert.equal(start(`${early}\nstays,0,`, TRACE), '')
-  assert.match(start(`${early}\nstays,0,`, `${TRACE}\nduration: 2 h`), /Nobody comes or leaves in the rest/)
+  assert.match(
+    start(`${early}\nstays,0,`, `${TRACE}\nduration: 2 h`),
+    /Nobody comes or leaves in the rest/
+  )
 })
 
 test('a trace with more nodes online than its runner can have is refused', (t) => {
   const start = starter(t)
   const online = (nodes: number) => rows(nodes, (at) => `${at},0,`)
   assert.equal(start(`${online(300)}\nlater,3600,`, TRACE, 'local'), '')
-  assert.throws(() => start(online(301), TRACE, 'local'), /301 nodes online after 0 s, but at most 300/)
+  assert.throws(
+    () => start(online(301), TRACE, 'local'),
+    /301 nodes online after 0 s, but at most 300/
+  )
   assert.throws(() => start(online(1_001), TRACE), /at most 1000/)
 })
 
@@ -156,7 +191,12 @@ test('a trace decides the size of the network, whatever nodes says', async (t) =
     const seen: object[] = []
     const add = (row: object) => void seen.push(row)
     const run = await runnerFor(settings, 'sim')
-    await run(settings, 1, { lookup: add, node: add, progress: () => {} }, new AbortController().signal)
+    await run(
+      settings,
+      1,
+      { lookup: add, node: add, progress: () => {} },
+      new AbortController().signal
+    )
     return seen
   }
   assert.deepEqual(await runWith(2), await runWith(500))

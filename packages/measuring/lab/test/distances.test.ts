@@ -106,14 +106,13 @@ test('the lab names the reasons for a difference that apply to the file', () => 
       (one) => /open network|bytes|kad-dht|connect,|relays|lost|join|probation/.exec(one)?.[0]
     )
   assert.deepEqual(reasons(`${HALLEY}nodes: 20\noverlay.protocol: ring`), ['bytes'])
-  assert.deepEqual(reasons('nodes: 50\noverlay: { protocol: kad-dht, handshake: 3 }\nchurn.rate: 1 /s'), [])
+  assert.deepEqual(
+    reasons('nodes: 50\noverlay: { protocol: kad-dht, handshake: 3 }\nchurn.rate: 1 /s'),
+    []
+  )
   assert.deepEqual(reasons('nodes: 50'), ['kad-dht', 'connect,'])
-  assert.deepEqual(reasons(`${HALLEY}nodes: 9\nnat.share: 5 %\nloss: 1 %\nchurn.sessions.mean: 1 h`), [
-    'open network',
-    'bytes',
-    'relays',
-    'lost',
-    'join',
-    'probation'
-  ])
+  assert.deepEqual(
+    reasons(`${HALLEY}nodes: 9\nnat.share: 5 %\nloss: 1 %\nchurn.sessions.mean: 1 h`),
+    ['open network', 'bytes', 'relays', 'lost', 'join', 'probation']
+  )
 })

@@ -24,7 +24,11 @@ interface SmallForm {
 }
 
 const SMALL: Readonly<Record<string, SmallForm>> = {
-  balance: { nodes: 500, lookups: 10, rising: ['keys.sd', 'xor-20-copies', 'xor-3-copies', 'chord'] },
+  balance: {
+    nodes: 500,
+    lookups: 10,
+    rising: ['keys.sd', 'xor-20-copies', 'xor-3-copies', 'chord']
+  },
   capture: {
     nodes: 150,
     lookups: 100,
@@ -92,9 +96,18 @@ async function measure(
     duration: one.duration / shorter,
     workload: fewer(one.workload)
   }))
-  const settings = { ...full, nodes: Math.min(full.nodes, nodes), workload: fewer(full.workload), phases }
+  const settings = {
+    ...full,
+    nodes: Math.min(full.nodes, nodes),
+    workload: fewer(full.workload),
+    phases
+  }
   const tally = new Tally(phases)
-  const recorder = { lookup: tally.lookup.bind(tally), node: tally.node.bind(tally), progress: () => {} }
+  const recorder = {
+    lookup: tally.lookup.bind(tally),
+    node: tally.node.bind(tally),
+    progress: () => {}
+  }
   await (await runnerFor(settings, 'sim'))(settings, 1, recorder, new AbortController().signal)
   return tally.digest(asked).metrics
 }
@@ -103,27 +116,35 @@ const listed = await listExperiments()
 
 // Churn takes longer than all others together. nodes.test.ts also runs whole nodes that come and go.
 for (const { name, experiment } of listed)
-  test(forReleaseIf(name === 'churn', `a small form of ${name} measures what it expects`), async () => {
-    const form = SMALL[name] ?? {}
-    const [metric = 'lookups', ...variants] = form.rising ?? form.between?.slice(0, 1).map(String) ?? []
-    const all = new Map(experiment.runs.map(({ variant, settings }) => [variant, settings]))
-    const values: number[] = []
-    for (const variant of form.rising === undefined ? all.keys() : variants) {
-      const expected = experiment.expect
-        .filter((one) => one.variants.includes(variant))
-        .map((one) => one.metric)
-      const metrics = await measure(all.get(variant) ?? assert.fail(`no variant ${variant}`), form, [
-        metric,
-        ...expected
-      ])
-      for (const one of [metric, ...expected]) assert.ok(one in metrics, `${variant} has no ${one}`)
-      values.push(metrics[metric] as number)
+  test(
+    forReleaseIf(name === 'churn', `a small form of ${name} measures what it expects`),
+    async () => {
+      const form = SMALL[name] ?? {}
+      const [metric = 'lookups', ...variants] =
+        form.rising ?? form.between?.slice(0, 1).map(String) ?? []
+      const all = new Map(experiment.runs.map(({ variant, settings }) => [variant, settings]))
+      const values: number[] = []
+      for (const variant of form.rising === undefined ? all.keys() : variants) {
+        const expected = experiment.expect
+          .filter((one) => one.variants.includes(variant))
+          .map((one) => one.metric)
+        const metrics = await measure(
+          all.get(variant) ?? assert.fail(`no variant ${variant}`),
+          form,
+          [metric, ...expected]
+        )
+        for (const one of [metric, ...expected])
+          assert.ok(one in metrics, `${variant} has no ${one}`)
+        values.push(metrics[metric] as number)
+      }
+      const [, low = 0, high = Number.POSITIVE_INFINITY] = form.between ?? []
+      const isRight = (value: number, at: number) =>
+        form.rising === undefined
+          ? value > low && value < high
+          : at === 0 || value > (values[at - 1] as number)
+      assert.ok(nonEmpty(values).every(isRight), `${metric}: ${values.join(', ')}`)
     }
-    const [, low = 0, high = Number.POSITIVE_INFINITY] = form.between ?? []
-    const isRight = (value: number, at: number) =>
-      form.rising === undefined ? value > low && value < high : at === 0 || value > (values[at - 1] as number)
-    assert.ok(nonEmpty(values).every(isRight), `${metric}: ${values.join(', ')}`)
-  })
+  )
 
 test('each published number says how it was taken from its source', () => {
   const expected = listed.flatMap(({ experiment }) => experiment.expect)
@@ -144,7 +165,8 @@ test('what geometries expects of Kademlia is what greedy walks through random bu
     const isUp = (node: number) => up.get(node) ?? up.set(node, !prng.chance(failures)).get(node)
     for (let bit = 15; bit >= 0; bit--) {
       // The contact in a bucket flips one bit of the distance, and its lower bits are random.
-      const contact = (at >> bit) & 1 ? (((at >> bit) ^ 1) << bit) + prng.below(1 << bit) : undefined
+      const contact =
+        (at >> bit) & 1 ? (((at >> bit) ^ 1) << bit) + prng.below(1 << bit) : undefined
       if (contact !== undefined && isUp(contact)) [at, bit] = [contact, 16]
     }
     return at === 0
@@ -153,7 +175,8 @@ test('what geometries expects of Kademlia is what greedy walks through random bu
   for (const failures of [10, 30, 50]) {
     const { value = 0 } =
       expect.find(({ variants }) => variants.includes(`kademlia failures=${failures}%`)) ?? {}
-    const share = Array.from({ length: 20_000 }).filter(() => arrives(failures / 100)).length / 20_000
+    const share =
+      Array.from({ length: 20_000 }).filter(() => arrives(failures / 100)).length / 20_000
     assert.ok(Math.abs(share - value) < 0.01, `${share} rather than ${value}`)
   }
 })

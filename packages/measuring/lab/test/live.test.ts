@@ -1,10 +1,24 @@
 // A run in a live network loses no observation, and passes no earlier one off as new. The network is a stand-in, whose objects get a row
 // with each get. The command's test has real nodes.
 import assert from 'node:assert/strict'
-import { appendFileSync, cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  cpSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync
+} from 'node:fs'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
-import { metricFault, type RunningNetwork, readExperiment, runExperiment, warningsOf } from '@halley/lab'
+import {
+  metricFault,
+  type RunningNetwork,
+  readExperiment,
+  runExperiment,
+  warningsOf
+} from '@halley/lab'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { READING } from '../src/objects/collector.ts'
 import { Journal } from '../src/objects/journal.ts'
@@ -51,10 +65,15 @@ function setUp(t: TestContext) {
     const options = { folder, network, text, replace, signal: stop.signal, progress }
     const study = await runExperiment(experiment, { ...options, on: 'network' })
     const warnings = warningsOf(study).map(({ text }) => text)
-    return { ...study, warnings: warnings.join('\n'), metrics: study.variants[0]!.results[0]!.metrics }
+    return {
+      ...study,
+      warnings: warnings.join('\n'),
+      metrics: study.variants[0]!.results[0]!.metrics
+    }
   }
   const read = (...path: string[]) => readFileSync(join(folder, ...path), 'utf8')
-  const journals = () => readdirSync(join(folder, 'observations')).filter((name) => name.endsWith('.jsonl'))
+  const journals = () =>
+    readdirSync(join(folder, 'observations')).filter((name) => name.endsWith('.jsonl'))
   return {
     ...{ folder, network, objects, hooks, run, read, journals },
     interrupt: () => stops.forEach((stop) => void stop.abort(new Error('Ctrl-C'))),
@@ -115,7 +134,10 @@ test('rows of a warm-up that is stopped are saved, and do not count', async (t) 
 test('an object that fails does not keep the run open, and one that stays is named', async (t) => {
   const { network, run } = setUp(t)
   t.mock.property(READING, 'tries', 1)
-  Object.assign(network, { get: async () => ({ error: 'HANDLER_THREW' }), delete: async () => false })
+  Object.assign(network, {
+    get: async () => ({ error: 'HANDLER_THREW' }),
+    delete: async () => false
+  })
   const { warnings, interrupted } = await run(BRIEF)
   assert.match(warnings, /1 of the objects lab-\w+-\* could not be deleted/)
   assert.equal(interrupted, undefined)
@@ -194,10 +216,14 @@ test('with a full disk the objects stay, so the same command loses no row', asyn
   const { objects, run, rows } = setUp(t)
   const { add } = Journal.prototype
   const { mock } = t.mock.method(Journal.prototype, 'add', function (this: Journal, entry: object) {
-    if ('endedMs' in entry) throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC' })
+    if ('endedMs' in entry)
+      throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC' })
     add.call(this, entry as never)
   })
-  await assert.rejects(run(BRIEF), /no space left on device\. The saved rows are kept.*continues the run/)
+  await assert.rejects(
+    run(BRIEF),
+    /no space left on device\. The saved rows are kept.*continues the run/
+  )
   assert.equal(objects.size, 1)
   mock.restore()
   assert.equal((await run(BRIEF)).metrics.errors, 1)

@@ -35,7 +35,11 @@ workload.lookups: 20`)
   }
   assert.ok(lookups.some(({ ok }) => ok))
   assert.ok(nodes.length > 7, 'nodes have left')
-  assert.ok(nodes.some(({ served, sentBytes, entries }) => served > 0 && sentBytes > 0 && entries.length > 0))
+  assert.ok(
+    nodes.some(
+      ({ served, sentBytes, entries }) => served > 0 && sentBytes > 0 && entries.length > 0
+    )
+  )
 })
 
 it('nodes of kad-dht find the objects that were stored, also if packets get lost', async () => {
@@ -98,7 +102,10 @@ workload: { objects: 10, lookups: 40 }`
     return Math.round(times[Math.floor(0.7 * times.length)]! / 200)
   }
   const [simulated, real] = [await roundTrips(runNodes), await roundTrips(runLocally)]
-  assert.ok(simulated > 0 && real >= simulated, `${real} round trips, and ${simulated} in the simulation`)
+  assert.ok(
+    simulated > 0 && real >= simulated,
+    `${real} round trips, and ${simulated} in the simulation`
+  )
 })
 
 it('a node of Halley that was away for a moment comes back with its objects', async () => {
@@ -110,5 +117,8 @@ churn: { sessions: { distribution: constant, mean: 6 s }, absences: { distributi
 latency: { model: constant, roundTrip: 10 ms }
 workload: { objects: 2, lookups: 10 }`)
   assert.ok(lookups.length > 0)
-  assert.ok(nodes.length > 3 && new Set(nodes.map(({ node }) => node)).size === 3, 'the same nodes are back')
+  assert.ok(
+    nodes.length > 3 && new Set(nodes.map(({ node }) => node)).size === 3,
+    'the same nodes are back'
+  )
 })

@@ -26,7 +26,8 @@ test('the forms in which people save round trips give the same matrix', (t) => {
     'three pairs of numbered hosts': '0 1 40.5\n0 2 1200\n1 2 95\n',
     'pairs with a header and an empty row': `from,to,rtt\n${PAIRS},,\n`,
     'pairs with the index of pandas': ',from,to,rtt\n0,a,b,40.5\n1,a,c,1200.0\n2,b,c,95.0\n',
-    'pairs with more columns, in seconds': 'RTT (s),date,src,dst\n0.0405,x,a,b\n1.2,x,a,c\n0.095,x,b,c\n',
+    'pairs with more columns, in seconds':
+      'RTT (s),date,src,dst\n0.0405,x,a,b\n1.2,x,a,c\n0.095,x,b,c\n',
     'a unit in the corner': 'rtt (s),a,b,c\na,0,0.0405,1.2\nb,0.0405,0,0.095\nc,1.2,0.095,0\n',
     'a unit in camel case': 'src,dst,rttSeconds\na,b,0.0405\na,c,1.2\nb,c,0.095\n',
     'a title that names no unit': `Ping of host(s) in US cities every 5 seconds\n${MATRIX}`,
@@ -80,7 +81,10 @@ test('a file that can be read in two ways, or in none, is refused with the cause
     ['from,to,rtt min,rtt max\na,b,1,2\n', /name the round trips rtt/],
     ['host,a,b,c\na,0,1,2\nb,1,0,2\nd,1,2,0\n', /4 columns and 3 rows, and none for 'c'/],
     ['0,1.5,2,\n1.5,0,3,\n2,3,0,\n4,5,6,\n', /:1: '1.5' in column 2 is no host/],
-    [`Round trips (ms)\n# in seconds\n${MATRIX}`, /:2: a title names the unit 'seconds'.* rtt \(s\)/],
+    [
+      `Round trips (ms)\n# in seconds\n${MATRIX}`,
+      /:2: a title names the unit 'seconds'.* rtt \(s\)/
+    ],
     ['0,0\n0,0\n', /has no round trips/],
     ['PK\x03\x04\0\0', /trips is not UTF-8; save it as UTF-8/],
     [
@@ -120,7 +124,9 @@ test('any matrix is the same with any separator, names and quotes', async (t) =>
         ...(beside ? [hosts[at - Number(above)] ?? 'host'] : []),
         ...row.map((cell) => String(cell).replace('.', hasCommas && isQuoted ? ',' : '.'))
       ])
-      const saved = table.map((row) => row.map((cell) => (isQuoted ? `"${cell}"` : cell)).join(between))
+      const saved = table.map((row) =>
+        row.map((cell) => (isQuoted ? `"${cell}"` : cell)).join(between)
+      )
       assert.deepEqual(read(saved.join('\n')), read(rows.join('\n')))
     }
   )
@@ -129,7 +135,10 @@ test('any matrix is the same with any separator, names and quotes', async (t) =>
 
 test('any text gives positive round trips, or a message with the name of the file', async (t) => {
   const read = reader(t)
-  const piece = fc.constantFrom(...'0 1 2 40.5 1,200 -3 1e999 a rtt , , ; " \t \n \n \n'.split(' '), ' ')
+  const piece = fc.constantFrom(
+    ...'0 1 2 40.5 1,200 -3 1e999 a rtt , , ; " \t \n \n \n'.split(' '),
+    ' '
+  )
   let accepted = 0
   const property = fc.property(fc.array(piece, { maxLength: 30, size: 'max' }), (pieces) => {
     try {

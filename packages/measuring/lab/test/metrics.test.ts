@@ -4,7 +4,14 @@ import test from 'node:test'
 import { createPrng } from '@halley/model'
 import { busyWarning } from '../src/local/delays.ts'
 import { fieldLabel, metricLabel } from '../src/results/labels.ts'
-import { METRICS, metricFault, shown, shownDifference, Tally, unitOf } from '../src/results/metrics.ts'
+import {
+  METRICS,
+  metricFault,
+  shown,
+  shownDifference,
+  Tally,
+  unitOf
+} from '../src/results/metrics.ts'
 import { estimate, pairedDifference, significant } from '../src/results/statistics.ts'
 import { driftOf } from '../src/results/warnings.ts'
 import { lookupRow, nodeRow } from './rows.ts'
@@ -15,7 +22,10 @@ const near = (found: number | undefined, expected: number) =>
 test('the interval of a mean has the bounds of Student’s distribution', () => {
   near(estimate([1, 2, 3]).within, 4.3027 / Math.sqrt(3))
   near(estimate([1, 2, 3, 4]).within, (3.1824 * Math.sqrt(5 / 3)) / 2)
-  near(estimate(Array.from({ length: 30 }, (_, at) => at % 2)).within, (2.0452 * 0.508548) / Math.sqrt(30))
+  near(
+    estimate(Array.from({ length: 30 }, (_, at) => at % 2)).within,
+    (2.0452 * 0.508548) / Math.sqrt(30)
+  )
   assert.deepEqual(estimate([5]), { mean: 5 })
 })
 
@@ -31,7 +41,9 @@ test('a paired difference knows how likely chance would make it', () => {
 
 test('of many differences, those that one expects by chance do not count', () => {
   const judged = (...chances: (number | undefined)[]) => {
-    const differences = chances.map((chance) => (chance === undefined ? { mean: 1 } : { mean: 1, chance }))
+    const differences = chances.map((chance) =>
+      chance === undefined ? { mean: 1 } : { mean: 1, chance }
+    )
     return differences.map((one) => significant(differences).has(one))
   }
   assert.deepEqual(judged(0.04), [true])
@@ -43,10 +55,20 @@ test('metrics count the lookups and nodes that they are about', () => {
   const tally = new Tally()
   for (const ms of [10, 20, 30, 40]) tally.lookup(lookupRow({ ms }))
   tally.lookup(lookupRow({ ok: false, ms: 10_000, found: 1, wanted: 2 }))
-  tally.node(nodeRow({ served: 3, sentBytes: 100, receivedBytes: 50, entries: [4, 0, 2], stale: [1, 0, 1] }))
+  tally.node(
+    nodeRow({ served: 3, sentBytes: 100, receivedBytes: 50, entries: [4, 0, 2], stale: [1, 0, 1] })
+  )
   tally.node(nodeRow({ served: 1, entries: [4], stale: [0] }))
   const { metrics, curves } = tally.digest([
-    ...['wait.max', 'stale.bucket2', 'found.all', 'latency.sd', 'failed', 'hops.share1', 'entries.share4']
+    ...[
+      'wait.max',
+      'stale.bucket2',
+      'found.all',
+      'latency.sd',
+      'failed',
+      'hops.share1',
+      'entries.share4'
+    ]
   ])
   assert.equal(metrics.lookups, 5)
   assert.equal(metrics.success, 0.8)
@@ -81,10 +103,14 @@ test('several kinds of requests are also counted apart, and what nobody measured
 
 test('gets that missed a put are a share of those of which it is known', () => {
   const tally = new Tally()
-  for (const missed of [0, 0, 0, 2]) tally.lookup(lookupRow({ kind: 'get', missed, named: [10, 20] }))
+  for (const missed of [0, 0, 0, 2])
+    tally.lookup(lookupRow({ kind: 'get', missed, named: [10, 20] }))
   tally.lookup(lookupRow({ kind: 'get', ok: false }))
   const { metrics } = tally.digest(['stale.gets', 'missed.max', 'named.p50'])
-  assert.deepEqual([metrics['stale.gets'], metrics['missed.max'], metrics['named.p50']], [0.25, 2, 15])
+  assert.deepEqual(
+    [metrics['stale.gets'], metrics['missed.max'], metrics['named.p50']],
+    [0.25, 2, 15]
+  )
 })
 
 test('a wrong name of a metric is answered with the right ones', () => {

@@ -54,10 +54,15 @@ it('the model of the overlay looks up keys as kad-dht does', async (t) => {
     const key = Buffer.from(`key ${at}`)
     const tables = real.map(({ node }) => node.contacts().map((id) => place(keyOf(id))))
     const asker = real[from] as Real
-    const { steps = [], error } = await asker.node.ask({ kind: 'lookup', key, until: [] }, PATIENT_MS)
+    const { steps = [], error } = await asker.node.ask(
+      { kind: 'lookup', key, until: [] },
+      PATIENT_MS
+    )
     assert.equal(error, undefined)
     const target = place(key)
-    const nearest = [...real].sort((a, b) => (a.position ^ target) - (b.position ^ target)).slice(0, K)
+    const nearest = [...real]
+      .sort((a, b) => (a.position ^ target) - (b.position ^ target))
+      .slice(0, K)
     const depths = new Map(steps.map(({ node, depth }) => [node, depth]))
     const reached = nearest.flatMap(({ id }) => depths.get(id) ?? [])
     const isThere = nearest.includes(asker)
@@ -69,8 +74,14 @@ it('the model of the overlay looks up keys as kad-dht does', async (t) => {
   t.diagnostic(`kad-dht: ${asReal}; model: ${asModelled}`)
   const isAlike = (a: number, b: number, bound: number): boolean => Math.abs(a - b) <= bound
   assert.ok(isAlike(asModelled.hops, asReal.hops, 0.15), 'hops differ by more than 0.15')
-  assert.ok(isAlike(asModelled.found, asReal.found, 0.15), 'found nodes differ by more than 0.15 of 4')
-  assert.ok(isAlike(asModelled.requests / asReal.requests, 1, 0.15), 'requests differ by more than 15 %')
+  assert.ok(
+    isAlike(asModelled.found, asReal.found, 0.15),
+    'found nodes differ by more than 0.15 of 4'
+  )
+  assert.ok(
+    isAlike(asModelled.requests / asReal.requests, 1, 0.15),
+    'requests differ by more than 15 %'
+  )
 })
 
 /** Means over all lookups. */
@@ -96,7 +107,9 @@ class Figures {
   }
 
   toString(): string {
-    const [hops, requests, found] = [this.hops, this.requests, this.found].map((mean) => mean.toFixed(2))
+    const [hops, requests, found] = [this.hops, this.requests, this.found].map((mean) =>
+      mean.toFixed(2)
+    )
     return `${hops} hops, ${requests} requests, ${found} of ${K} nodes found`
   }
 }
@@ -129,7 +142,11 @@ function model(tables: readonly (readonly number[])[], from: number, key: number
 
 function simulate(protocol: typeof KadDht): LookupRow {
   const rows: LookupRow[] = []
-  const recorder = { lookup: (row: LookupRow) => void rows.push(row), node: () => {}, progress: () => {} }
+  const recorder = {
+    lookup: (row: LookupRow) => void rows.push(row),
+    node: () => {},
+    progress: () => {}
+  }
   const simulation = new Simulation(protocol, settings, 1, recorder)
   while (simulation.advance(1_000) < 1);
   assert.equal(rows.length, 1)

@@ -76,9 +76,12 @@ workload: { objects: 3, popularity: 2, puts: 40 %, rate: 30 /s }`)
   })
 
   it('wait for others that have failed silently', async () => {
-    const text = 'nodes: 12\nduration: 10 s\nlatency: { model: constant, roundTrip: 50 ms }\nwarmup: 1 min'
+    const text =
+      'nodes: 12\nduration: 10 s\nlatency: { model: constant, roundTrip: 50 ms }\nwarmup: 1 min'
     const slow = async (share: string): Promise<number> => {
-      const { lookups } = await run(`${text}\nfailures: ${share}\nworkload: { objects: 20, rate: 10 /s }`)
+      const { lookups } = await run(
+        `${text}\nfailures: ${share}\nworkload: { objects: 20, rate: 10 /s }`
+      )
       return lookups.filter(({ ms }) => ms > 160).length
     }
     const [none, some] = [await slow('0 %'), await slow('30 %')]
@@ -131,7 +134,10 @@ workload: { objects: 3, popularity: 2, puts: 40 %, rate: 30 /s }`)
       return Math.max(...lookups.map(({ ms }) => ms))
     }
     const [small, large] = [await took('100 bytes'), await took('100 kB')]
-    assert.ok(small < 400 && large > 800, `${small} and ${large} ms, where 100 kB take 800 ms to send`)
+    assert.ok(
+      small < 400 && large > 800,
+      `${small} and ${large} ms, where 100 kB take 800 ms to send`
+    )
   })
 
   it('are offered near nodes by a program that knows their coordinates', async () => {
@@ -142,17 +148,23 @@ warmup: 2 min
 duration: 1 min
 program: ${tracker}
 workload: { objects: 1, every: 10 s }`)
-    const mean = (numbers: readonly number[]) => numbers.reduce((sum, one) => sum + one, 0) / numbers.length
+    const mean = (numbers: readonly number[]) =>
+      numbers.reduce((sum, one) => sum + one, 0) / numbers.length
     const offers = lookups.flatMap(({ named }) => (named === undefined ? [] : [named]))
     const [first, last] = [offers.map((one) => one[0] ?? 0), offers.map((one) => one.at(-1) ?? 0)]
-    assert.ok(offers.length > 20 && mean(first) < mean(last) / 2, `${mean(first)} and ${mean(last)} ms`)
+    assert.ok(
+      offers.length > 20 && mean(first) < mean(last) / 2,
+      `${mean(first)} and ${mean(last)} ms`
+    )
   })
 
   it('run the program of the objects, and count what it costs', async (t) => {
     const folder = temporaryFolder(t)
     const file = join(folder, 'count.js')
     writeFileSync(file, 'export default { gets: 0, onGet() { this.gets++; return this.gets } }')
-    const { lookups, nodes } = await run(`${SMALL}\nprogram: ${file}\nworkload: { objects: 5, every: 20 s }`)
+    const { lookups, nodes } = await run(
+      `${SMALL}\nprogram: ${file}\nworkload: { objects: 5, every: 20 s }`
+    )
     assert.ok(lookups.length > 30 && lookups.every(({ ok }) => ok))
     assert.ok(nodes.reduce((sum, { instructions = 0 }) => sum + instructions, 0) > 0)
   })
@@ -178,15 +190,19 @@ describe('what a file asks for and its nodes cannot do', () => {
     assert.deepEqual(faults('nodes: 60\noverlay.protocol: chord', 'local'), [
       '2: overlay.protocol: chord is not possible with --on local: the real nodes run the kad-dht of js-libp2p; possible: kademlia, kad-dht'
     ])
-    assert.deepEqual(faults('depth: nodes\nworkload.objects: 5\nnodes: 9\noverlay.replicas: 5', 'sim'), [
-      '4: overlay.replicas is not possible with depth: nodes: quorum.n says how many copies an object has'
-    ])
+    assert.deepEqual(
+      faults('depth: nodes\nworkload.objects: 5\nnodes: 9\noverlay.replicas: 5', 'sim'),
+      [
+        '4: overlay.replicas is not possible with depth: nodes: quorum.n says how many copies an object has'
+      ]
+    )
     assert.deepEqual(faults('nodes: 10000', 'local'), [
       '1: nodes is 10000; with --on local at most 300 are possible'
     ])
-    assert.deepEqual(faults('depth: nodes\nworkload: { objects: 5, size: 1 MB }\nprogram: a.js', 'sim'), [
-      '2: workload.size: an object with a program has at most 100 kB'
-    ])
+    assert.deepEqual(
+      faults('depth: nodes\nworkload: { objects: 5, size: 1 MB }\nprogram: a.js', 'sim'),
+      ['2: workload.size: an object with a program has at most 100 kB']
+    )
     assert.deepEqual(faults('depth: nodes\nnodes: 100', 'sim'), [
       '1: whole nodes are asked for objects: write how many there are, such as workload.objects: 100'
     ])

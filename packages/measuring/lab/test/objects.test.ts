@@ -183,5 +183,7 @@ test('real local nodes give rows and failures too [release]', async (t) => {
     objects!.rows.map(({ cells }) => cells.value),
     Array(6).fill('boolean')
   )
-  assert.ok(objects!.failures.some(({ event, code }) => event === 'get' && code === 'HANDLER_THREW'))
+  assert.ok(
+    objects!.failures.some(({ event, code }) => event === 'get' && code === 'HANDLER_THREW')
+  )
 })

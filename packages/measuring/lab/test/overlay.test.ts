@@ -72,7 +72,10 @@ describe('positions', () => {
   it('a set of ids wraps around the circle', () => {
     const ids = new SortedIds()
     ids.replace([30, 10, 20, 10])
-    assert.deepEqual([ids.at(-1), ids.at(3), ids.successor(31), ids.successor(SPACE + 20)], [30, 10, 10, 20])
+    assert.deepEqual(
+      [ids.at(-1), ids.at(3), ids.successor(31), ids.successor(SPACE + 20)],
+      [30, 10, 10, 20]
+    )
     assert.deepEqual([ids.predecessor(10), ids.predecessor(-1)], [30, 30])
     assert.deepEqual([...ids.between(10, 30)], [10, 20])
     assert.deepEqual([...ids.between(25, 15)], [10, 30])
@@ -87,14 +90,19 @@ describe('shares of the keys', () => {
   const KEYS = 2 ** 14
   /** Tells for what share of many keys all over the space each position is among the `count` nearest. */
   const counting = (distance: (key: number, position: number) => number) => {
-    const ranks = new Map(Array.from(list, (position) => [position, Array<number>(list.length).fill(0)]))
+    const ranks = new Map(
+      Array.from(list, (position) => [position, Array<number>(list.length).fill(0)])
+    )
     for (let at = 0; at < KEYS; at++) {
       const key = Math.floor((at + prng.next()) * (SPACE / KEYS))
       const nearest = [...list].sort((a, b) => distance(key, a) - distance(key, b))
       for (const [rank, position] of nearest.entries()) ranks.get(position)![rank]!++
     }
     return (count: number) =>
-      Array.from(ranks.values(), (keys) => keys.slice(0, count).reduce((sum, one) => sum + one) / KEYS)
+      Array.from(
+        ranks.values(),
+        (keys) => keys.slice(0, count).reduce((sum, one) => sum + one) / KEYS
+      )
   }
 
   it('are those that one counts', () => {
@@ -174,7 +182,9 @@ describe('the overlay', () => {
   it('fills larger first buckets, and knows how many know a node', async () => {
     const { nodes } = await run('nodes: 600\noverlay: { k: 8, firstBuckets: 64/32, refresh: 0 }')
     assert.ok(
-      nodes.every(({ entries: [half, quarter, next] }) => half === 64 && quarter === 32 && next === 8)
+      nodes.every(
+        ({ entries: [half, quarter, next] }) => half === 64 && quarter === 32 && next === 8
+      )
     )
     const entries = nodes.flatMap((row) => row.entries).reduce((sum, one) => sum + one)
     assert.equal(
@@ -217,16 +227,20 @@ describe('the overlay', () => {
     'proximity: both, routing: recursive, k: 8'
   ])
     for (const nodes of [60, 200])
-      it(forReleaseIf(nodes > 60, `continues through churn of ${nodes} nodes with ${overlay}`), async () => {
-        const { lookups } = await run(
-          `nodes: ${nodes}\nduration: 10 min\nworkload.every: 30 s\n${CHURN}\noverlay: { ${overlay} }`
-        )
-        assert.ok(lookups.length > 15 * nodes)
-        assert.ok(mean(lookups.map(({ ok }) => Number(ok))) > 0.75)
-      })
+      it(
+        forReleaseIf(nodes > 60, `continues through churn of ${nodes} nodes with ${overlay}`),
+        async () => {
+          const { lookups } = await run(
+            `nodes: ${nodes}\nduration: 10 min\nworkload.every: 30 s\n${CHURN}\noverlay: { ${overlay} }`
+          )
+          assert.ok(lookups.length > 15 * nodes)
+          assert.ok(mean(lookups.map(({ ok }) => Number(ok))) > 0.75)
+        }
+      )
 
   it('waits longer for nodes that it has no connection to', async () => {
-    const text = 'nodes: 300\nlatency: { model: constant, roundTrip: 100 ms }\nworkload.lookups: 100'
+    const text =
+      'nodes: 300\nlatency: { model: constant, roundTrip: 100 ms }\nworkload.lookups: 100'
     const ms = async (overlay: string) =>
       mean((await run(`${text}\noverlay: { k: 8, ${overlay} }`)).lookups.map((row) => row.ms))
     assert.ok((await ms('handshake: 3')) > 2 * (await ms('handshake: 0')))
@@ -253,7 +267,10 @@ describe('the overlay', () => {
     const overlay = 'k: 4, end: reached, replicas: 1'
     const figures = async (more: string) => {
       const { lookups, nodes } = await run(`${text}\noverlay: { ${overlay}, ${more} }`)
-      return [mean(lookups.map((row) => row.ms)), mean(nodes.map(({ misjudged = 1 }) => misjudged))] as const
+      return [
+        mean(lookups.map((row) => row.ms)),
+        mean(nodes.map(({ misjudged = 1 }) => misjudged))
+      ] as const
     }
     const [blind] = await figures('proximity: none')
     const [learned, error] = await figures('proximity: neighbours, coordinates: yes')
@@ -262,7 +279,9 @@ describe('the overlay', () => {
   })
 
   it('lets nodes behind NAT ask, and asks others only', async () => {
-    const { lookups, nodes } = await run('nodes: 200\nnat.share: 50 %\nworkload.lookups: 500\noverlay.k: 8')
+    const { lookups, nodes } = await run(
+      'nodes: 200\nnat.share: 50 %\nworkload.lookups: 500\noverlay.k: 8'
+    )
     assert.ok(nonEmpty(lookups).every(({ ok }) => ok))
     assert.ok(nodes.filter(({ served }) => served === 0).length > 70)
   })
@@ -278,10 +297,16 @@ describe('the overlay', () => {
   })
 
   it('stores objects, and finds their holders', async () => {
-    const text = 'nodes: 300\nworkload: { objects: 50, lookups: 300 }\noverlay: { k: 8, returned: 2 }'
+    const text =
+      'nodes: 300\nworkload: { objects: 50, lookups: 300 }\noverlay: { k: 8, returned: 2 }'
     const { lookups } = await run(text)
-    assert.ok(nonEmpty(lookups).every(({ kind, ok, wanted }) => kind === 'get' && ok && wanted === 8))
-    assert.ok(mean(lookups.map(({ found }) => found)) < 8, 'answers with two contacts lead to few holders')
+    assert.ok(
+      nonEmpty(lookups).every(({ kind, ok, wanted }) => kind === 'get' && ok && wanted === 8)
+    )
+    assert.ok(
+      mean(lookups.map(({ found }) => found)) < 8,
+      'answers with two contacts lead to few holders'
+    )
   })
 
   it('stops the clock when a message arrives', async () => {
@@ -294,7 +319,10 @@ describe('the overlay', () => {
     assert.deepEqual(new Set(await ms(' }')), new Set([200]))
     assert.deepEqual(new Set(await ms(' }\nworkload.until: arrival')), new Set([250]))
     assert.deepEqual(new Set(await ms(', routing: recursive }')), new Set([150]))
-    assert.deepEqual(new Set(await ms(', routing: recursive }\nworkload.until: arrival')), new Set([100]))
+    assert.deepEqual(
+      new Set(await ms(', routing: recursive }\nworkload.until: arrival')),
+      new Set([100])
+    )
   })
 
   it('counts in a ring whom the others still take for online', async () => {
@@ -303,7 +331,9 @@ describe('the overlay', () => {
       const { nodes } = await run(
         `${text}\nchurn: { identity: ${identity}, absences: { distribution: exponential, mean: 15 s } }`
       )
-      assert.ok(nodes.every(({ entries: [all = 0], stale: [gone = 0] }) => gone >= 0 && gone <= all))
+      assert.ok(
+        nodes.every(({ entries: [all = 0], stale: [gone = 0] }) => gone >= 0 && gone <= all)
+      )
       assert.ok(nodes.some(({ stale: [gone = 0] }) => gone > 0))
     }
   })
@@ -362,7 +392,9 @@ describe('closed forms', () => {
     }
     const tree = (h: number, failures: number): number => (1 - failures) ** h
     const hypercube = (h: number, failures: number): number =>
-      Array.from({ length: h }, (_, at) => 1 - failures ** (at + 1)).reduce((product, one) => product * one)
+      Array.from({ length: h }, (_, at) => 1 - failures ** (at + 1)).reduce(
+        (product, one) => product * one
+      )
     const geometries = [
       ['detours: no', tree],
       ['tables: hypercube', hypercube]
@@ -431,7 +463,11 @@ workload: { every: 2 min, success: nearest }`
       [1, 1],
       [4, 25 / 12]
     ] as const)
-      isNear((await hops(4_096, k)) - (await hops(256, k)), Math.log(16) / (harmonic + 2 * Math.LN2 - 1), 0.1)
+      isNear(
+        (await hops(4_096, k)) - (await hops(256, k)),
+        Math.log(16) / (harmonic + 2 * Math.LN2 - 1),
+        0.1
+      )
   })
 
   it('as many nodes are online as the file says, by Little’s law', async () => {
@@ -448,7 +484,9 @@ churn:
 
   it('a popular object is asked for as Zipf’s law says, and requests are as long as the ways that they take', async () => {
     const still = 'nodes: 50\nlatency: { model: constant }\noverlay.protocol: ring'
-    const { lookups } = await run(`${still}\nworkload: { objects: 100, popularity: 1, lookups: 4000 }`)
+    const { lookups } = await run(
+      `${still}\nworkload: { objects: 100, popularity: 1, lookups: 4000 }`
+    )
     const counts = new Map<string, number>()
     for (const { key } of lookups) counts.set(key, (counts.get(key) ?? 0) + 1)
     // The sum of 1/n up to 100 is 5.187.
@@ -514,10 +552,14 @@ describe('files', () => {
     )
     assert.ok(nonEmpty(lookups).every(({ ms }) => ms % 40 === 0))
     const quoted = write(t, '"0";"40"\r\n\r\n"40";"0"\r\n')
-    const same = await run(`nodes: 30\nworkload.lookups: 50\nlatency: { model: matrix, file: ${quoted} }`)
+    const same = await run(
+      `nodes: 30\nworkload.lookups: 50\nlatency: { model: matrix, file: ${quoted} }`
+    )
     assert.ok(nonEmpty(same.lookups).every(({ ms }) => ms % 40 === 0))
     const pairs = write(t, 'a,b,rtt\na,b,40\nb,c,40\na,c,40\n')
-    const listed = await run(`nodes: 30\nworkload.lookups: 50\nlatency: { model: matrix, file: ${pairs} }`)
+    const listed = await run(
+      `nodes: 30\nworkload.lookups: 50\nlatency: { model: matrix, file: ${pairs} }`
+    )
     assert.ok(nonEmpty(listed.lookups).every(({ ms }) => ms % 40 === 0))
     const bad = `latency: { model: matrix, file: ${write(t, '0 40\n40\n')} }`
     await assert.rejects(run(bad), /data:2: the row has 1 cell, and line 1 has 2/)
@@ -552,7 +594,10 @@ cache.at:`
   ]
   const hops = ({ lookups }: Result) => mean(lookups.map((one) => one.hops))
   const load = ({ nodes }: Result) => Math.max(...nodes.map((one) => one.served))
-  assert.ok(hops(path) < hops(nearest) && hops(nearest) < hops(none), [none, nearest, path].map(hops).join())
+  assert.ok(
+    hops(path) < hops(nearest) && hops(nearest) < hops(none),
+    [none, nearest, path].map(hops).join()
+  )
   assert.ok(load(path) < load(none))
   assert.ok([none, nearest, path].every(({ lookups }) => lookups.every(({ ok }) => ok)))
 })
@@ -561,7 +606,11 @@ it('tables that Halley’s lookup has not filled are unknown, and so are in-degr
   const { nodes } = await run(
     'nodes: 300\nduration: 1 min\nworkload.lookups: 1\noverlay: { halley: true, k: 8, refresh: 0 }'
   )
-  assert.ok(nonEmpty(nodes.filter((row) => row.isTableUnknown)).every(({ near }) => near === undefined))
-  assert.ok(nonEmpty(nodes.filter((row) => !row.isTableUnknown)).every(({ entries }) => entries[0] === 8))
+  assert.ok(
+    nonEmpty(nodes.filter((row) => row.isTableUnknown)).every(({ near }) => near === undefined)
+  )
+  assert.ok(
+    nonEmpty(nodes.filter((row) => !row.isTableUnknown)).every(({ entries }) => entries[0] === 8)
+  )
   assert.ok(nodes.every(({ known }) => known === undefined))
 })

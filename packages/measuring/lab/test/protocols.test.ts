@@ -16,7 +16,8 @@ import { traceOf } from '../src/results/why.ts'
 import type { LookupRow, NodeRow, StepRow } from '../src/rows.ts'
 
 const TEMPLATE = join(ROOT, 'packages/tools/cli/template/lab')
-const IMPORT = "import { Chord, clockwise, Kademlia, Peer, parameters, SPACE } from 'halley-dht/lab'\n"
+const IMPORT =
+  "import { Chord, clockwise, Kademlia, Peer, parameters, SPACE } from 'halley-dht/lab'\n"
 const CHURN = 'duration: 5 min\nchurn.sessions.mean: 10 min'
 const manual = pageOf('docs/more/lab-protocols.md')
 
@@ -111,7 +112,10 @@ describe('a protocol from a file', () => {
       static space = (key, id) => Math.abs((key >> 24) - (id >> 24))
       fill(all) { this.contacts.replace(all) }
     }`
-    assert.equal(success(await run(write(t, source), 'overlay: { routing: iterative, answers: 3 }')), 1)
+    assert.equal(
+      success(await run(write(t, source), 'overlay: { routing: iterative, answers: 3 }')),
+      1
+    )
   })
 
   it('can take several routes, which get around adversaries', async (t) => {
@@ -124,7 +128,8 @@ describe('a protocol from a file', () => {
     ]
     assert.ok(success(four) > success(one) + 0.1, `${success(one)} and ${success(four)}`)
     assert.ok(
-      mean(four.lookups, ({ requests }) => requests) > 2 * mean(one.lookups, ({ requests }) => requests)
+      mean(four.lookups, ({ requests }) => requests) >
+        2 * mean(one.lookups, ({ requests }) => requests)
     )
   })
 
@@ -139,7 +144,9 @@ describe('a protocol from a file', () => {
 
   it('cannot declare its own success', async (t) => {
     const source = `${IMPORT}export default class extends Kademlia { route(lookup) { lookup.end([this.id]) } }`
-    assert.ok(success(await run(write(t, source), 'overlay: { replicas: 1, refresh: never }')) < 0.05)
+    assert.ok(
+      success(await run(write(t, source), 'overlay: { replicas: 1, refresh: never }')) < 0.05
+    )
   })
 
   it('can choose whom to ask, be slow, and wait longer', async (t) => {
@@ -166,7 +173,10 @@ describe('a protocol from a file', () => {
     const watched = await run(write(t, example('Watched')), more)
     assert.ok(Math.abs(mean(watched.nodes, ({ own }) => own?.poisonedShare) - 0.1) < 0.06)
     assert.ok(mean(watched.lookups, ({ own }) => own?.firstHopMs) > 0)
-    assert.deepEqual([shown('own.poisonedShare.mean', 0.5), shown('own.firstHopMs.p99', 5)], ['50 %', '5 ms'])
+    assert.deepEqual(
+      [shown('own.poisonedShare.mean', 0.5), shown('own.firstHopMs.p99', 5)],
+      ['50 %', '5 ms']
+    )
   })
 
   it('can forge nodes, which never answer', async (t) => {
@@ -191,7 +201,9 @@ describe('nodes that leave gracefully', () => {
       assert.ok((await timeouts(100)) < 0.9 * (await timeouts(0)))
       const held = async (graceful: number) =>
         mean(
-          (await rows(graceful, 'workload.objects: 50')).nodes.filter(({ keys }) => keys !== undefined),
+          (await rows(graceful, 'workload.objects: 50')).nodes.filter(
+            ({ keys }) => keys !== undefined
+          ),
           ({ stored }) => stored
         )
       assert.ok((await held(100)) > 1.2 * (await held(0)))
@@ -199,7 +211,10 @@ describe('nodes that leave gracefully', () => {
 
   it('do not include those that fail', async () => {
     const failed = 'overlay.k: 4\nduration: 1 min\nfailures: 20 %'
-    assert.deepEqual(await run('kademlia', `${failed}\nchurn.graceful: 100 %`), await run('kademlia', failed))
+    assert.deepEqual(
+      await run('kademlia', `${failed}\nchurn.graceful: 100 %`),
+      await run('kademlia', failed)
+    )
   })
 })
 
@@ -216,7 +231,8 @@ describe('objects', () => {
     })
 
     it(`have all their holders counted in ${protocol}, and a node that joins gets none`, async () => {
-      const text = 'workload.objects: 20\noverlay.replicas: 3\nphases: [{ duration: 2 min, joins: 50 % }]'
+      const text =
+        'workload.objects: 20\noverlay.replicas: 3\nphases: [{ duration: 2 min, joins: 50 % }]'
       const { lookups, nodes } = await run(protocol, text, 40)
       assert.ok(nonEmpty(lookups).every(({ wanted, holders = wanted }) => holders === 3))
       assert.deepEqual(
@@ -234,14 +250,23 @@ describe('a mistake in a protocol', () => {
       /^mine\.ts:4: Cannot read .*'there'.* \(at \d+\.\d s of simulated time\)$/
     ],
     ["start() { throw 'text' }", /^mine\.ts: 'text' was thrown/],
-    ['evict() { return Math.random() }', /^mine\.ts:2: a protocol cannot use Math\.random\(\).*this\.random/],
+    [
+      'evict() { return Math.random() }',
+      /^mine\.ts:2: a protocol cannot use Math\.random\(\).*this\.random/
+    ],
     ['start() { new Date() }', /cannot use Date.*this\.now/],
     ['start() { setTimeout(() => {}) }', /cannot use setTimeout.*this\.after/],
     ["start() { require('node:crypto').randomInt(5) }", /cannot use randomInt/],
-    ['delay() { return Number(process.hrtime.bigint() % 50n) }', /cannot use process\.hrtime.*this\.now/],
+    [
+      'delay() { return Number(process.hrtime.bigint() % 50n) }',
+      /cannot use process\.hrtime.*this\.now/
+    ],
     ["start() { require('node:process').uptime() }", /cannot use process\.uptime/],
     ["space = 'circle'", /write `static space`/],
-    ['onLookupStart(lookup) { lookup.key = this.id }', /^mine\.ts:2: lookup\.key cannot be changed/],
+    [
+      'onLookupStart(lookup) { lookup.key = this.id }',
+      /^mine\.ts:2: lookup\.key cannot be changed/
+    ],
     ['start() { this.network.members.delete(this.id) }', /^mine\.ts:2: these ids are read-only/],
     ['fill(all) { all.delete(this.id) }', /these ids are read-only/],
     ['fill(all) { all.between(0, SPACE).delete(this.id) }', /these ids are read-only/],
@@ -251,12 +276,19 @@ describe('a mistake in a protocol', () => {
     ['nextHop() { return this }', /nextHop\(\) returned .*not an id/, 'overlay.routing: recursive'],
     ['evict() { return 0 }', /evict\(\) returned 0, which is neither a contact/],
     ['admits() {}', /admits\(\) returned undefined, not true or false/],
-    ['closest() {}', /closest\(\) returned undefined/, 'overlay: { routing: recursive, refresh: never }'],
+    [
+      'closest() {}',
+      /closest\(\) returned undefined/,
+      'overlay: { routing: recursive, refresh: never }'
+    ],
     ['capacity() { return 2.5 }', /capacity\(\) returned 2\.5/],
     ['route() {}', /never ended: route\(\) has to lead to/],
     ['contacts = new Set()', /`contacts` belong to Peer/],
     ['stop = this.every(5, () => {})', /offline in its constructor/],
-    ['start() { this.ask(this.id, { onReply() {} }) }', /no option 'onReply'; there are run, reply/],
+    [
+      'start() { this.ask(this.id, { onReply() {} }) }',
+      /no option 'onReply'; there are run, reply/
+    ],
     ['start() { this.after(() => {}, 5) }', /milliseconds first/],
     ['start() { this.after(0, () => this.start()) }', /the clock has stood still/],
     ['static nodeMetrics = { ratio: () => 0 / 0 }', /the metric ratio is NaN/]
@@ -268,7 +300,9 @@ describe('a mistake in a protocol', () => {
         '/one.yaml'
       ).runs[0]!
       const protocol = write(t, `${IMPORT}export default class extends Kademlia { ${body} }`)
-      await assert.rejects(rowsOf({ ...settings, overlay: { ...settings.overlay, protocol } }), { message })
+      await assert.rejects(rowsOf({ ...settings, overlay: { ...settings.overlay, protocol } }), {
+        message
+      })
     })
 
   it('ends the run: an endless loop', (t) => {
@@ -276,12 +310,17 @@ describe('a mistake in a protocol', () => {
       write(t, `${IMPORT}export default class extends Peer { fill() { for (;;); } }`)
     )
     const fill = protocol.prototype.fill as () => void
-    assert.throws(() => guard(fill, () => 0, 50), { message: /^mine\.ts: it has not returned for 0\.05 s/ })
+    assert.throws(() => guard(fill, () => 0, 50), {
+      message: /^mine\.ts: it has not returned for 0\.05 s/
+    })
   })
 
   it('fails a lookup that goes in circles', async (t) => {
     const source = `${IMPORT}export default class extends Kademlia { nextHop() { return this.contacts.at(0) } }`
-    const { lookups } = await run(write(t, source), 'overlay.routing: recursive\nworkload.timeout: 5 s')
+    const { lookups } = await run(
+      write(t, source),
+      'overlay.routing: recursive\nworkload.timeout: 5 s'
+    )
     assert.ok(lookups.length === 300 && lookups.every(({ error }) => error === 'TIMEOUT'))
   })
 
@@ -291,7 +330,10 @@ describe('a mistake in a protocol', () => {
     }`
     const { lookups } = await run(write(t, source), 'duration: 1 min\nworkload.timeout: 5 s')
     assert.equal(lookups.length, 300)
-    assert.deepEqual(new Set(lookups.map(({ ms }) => ms).filter((ms) => ms > 0)), new Set([4_000, 5_001]))
+    assert.deepEqual(
+      new Set(lookups.map(({ ms }) => ms).filter((ms) => ms > 0)),
+      new Set([4_000, 5_001])
+    )
   })
 
   it('is reported if no node completes its join', async (t) => {
@@ -308,8 +350,14 @@ describe('a mistake in a protocol', () => {
       return (await run(file, `duration: 1 min\noverlay.routing: ${routing}`, 30)).warnings.join()
     }
     const [hop, prefer] = ['nextHop() {}\n', 'prefer(_, ids) { return ids.at(-1) }']
-    assert.match(await warned(hop, 'iterative'), /overrides nextHop\(\).*set overlay\.routing: recursive/)
-    assert.match(await warned(prefer, 'recursive'), /overrides prefer\(\).*set overlay\.routing: iterative/)
+    assert.match(
+      await warned(hop, 'iterative'),
+      /overrides nextHop\(\).*set overlay\.routing: recursive/
+    )
+    assert.match(
+      await warned(prefer, 'recursive'),
+      /overrides prefer\(\).*set overlay\.routing: iterative/
+    )
     assert.equal(await warned(hop, 'recursive'), '')
     assert.equal(await warned(hop + prefer, 'recursive'), '')
   })
@@ -343,7 +391,11 @@ describe('a mistake in a protocol', () => {
       '',
       /mine\.ts:1: .*cannot use node:fs.*import it as JSON/
     ],
-    [`${IMPORT}export default class extends Peer { static nextHop() {} }`, '', /leave out `static`/],
+    [
+      `${IMPORT}export default class extends Peer { static nextHop() {} }`,
+      '',
+      /leave out `static`/
+    ],
     ['export default {}', '', /its default export is \{\}; write: export default class/],
     [
       "import { Kad } from 'halley-dht/lab'\nexport default class extends Kad {}",
@@ -370,7 +422,10 @@ describe('a mistake in a protocol', () => {
   ]
   for (const [source, more, message] of IN_FILE)
     it(`is refused before the run: ${message.source}`, async (t) => {
-      await assert.rejects(async () => run(write(t, source), more), { name: 'ExperimentError', message })
+      await assert.rejects(async () => run(write(t, source), more), {
+        name: 'ExperimentError',
+        message
+      })
     })
 })
 
@@ -409,7 +464,11 @@ it('the manual shows the files of `halley lab init`', () => {
 
 it('a program runs a protocol of several files in threads, and its results run again without them', async (t) => {
   const [source, folder] = [temporaryFolder(t), temporaryFolder(t)]
-  const [out, again, protocol] = [join(folder, 'first'), join(folder, 'again'), join(source, 'mine.js')]
+  const [out, again, protocol] = [
+    join(folder, 'first'),
+    join(folder, 'again'),
+    join(source, 'mine.js')
+  ]
   writeFileSync(join(source, 'nearby.ts'), example('Nearby'))
   writeFileSync(protocol, "export { default } from './nearby.ts'")
   const experiment = {
@@ -418,7 +477,8 @@ it('a program runs a protocol of several files in threads, and its results run a
     expect: [{ 'own.swaps.mean': 'above 1' }]
   }
   // The runs use the files as they were at the start.
-  const onProgress = (share: number) => share > 0 && rmSync(source, { recursive: true, force: true })
+  const onProgress = (share: number) =>
+    share > 0 && rmSync(source, { recursive: true, force: true })
   const results = await lab.runExperiment(experiment, { out, threads: 1, onProgress })
   assert.deepEqual(
     results.verdicts.map(({ variant, isMet }) => [variant, isMet]),
@@ -437,13 +497,17 @@ it('a program runs a protocol of several files in threads, and its results run a
 
 it('a program is told of its mistakes before anything is written', async (t) => {
   const out = join(temporaryFolder(t), 'results')
-  const start = (nodes: number, options: object) => lab.runExperiment({ nodes }, { out, ...options })
+  const start = (nodes: number, options: object) =>
+    lab.runExperiment({ nodes }, { out, ...options })
   await assert.rejects(start(30, { thread: 1 }), {
     name: 'TypeError',
     message: /no option "thread".*"threads"/
   })
   await assert.rejects(start(30, { threads: 0 }), RangeError)
   await assert.rejects(start(30, { signal: AbortSignal.abort() }), { name: 'AbortError' })
-  await assert.rejects(start(1, {}), { name: 'ExperimentError', message: /^the experiment: nodes is/ })
+  await assert.rejects(start(1, {}), {
+    name: 'ExperimentError',
+    message: /^the experiment: nodes is/
+  })
   assert.equal(existsSync(out), false)
 })

@@ -36,8 +36,16 @@ function readers(t: TestContext) {
 const FTA_HEADER =
   'event_id component_id node_id platform_id node_name event_type event_start_time event_stop_time event_end_reason'
 
-function ftaRow(node: number, type: number, from: number, to: number | string, component = 0): string {
-  return [0, component, node, 3, `host ${node}`, type, from, to, 'NULL'].map((cell) => `  ${cell}`).join('\t')
+function ftaRow(
+  node: number,
+  type: number,
+  from: number,
+  to: number | string,
+  component = 0
+): string {
+  return [0, component, node, 3, `host ${node}`, type, from, to, 'NULL']
+    .map((cell) => `  ${cell}`)
+    .join('\t')
 }
 
 /** For each node, the times at which it comes and leaves in turn. */
@@ -45,14 +53,18 @@ type Times = readonly (readonly number[])[]
 
 const WRITERS: Readonly<Record<TraceFormat, (nodes: Times) => string[]>> = {
   table: (nodes) =>
-    nodes.flatMap((own, node) => own.flatMap((time, at) => (at % 2 ? `${node},${own[at - 1]},${time}` : []))),
+    nodes.flatMap((own, node) =>
+      own.flatMap((time, at) => (at % 2 ? `${node},${own[at - 1]},${time}` : []))
+    ),
   avt: (nodes) => nodes.map((own, node) => `n${node}\t${own.length / 2}\t ${own.join('  ')} `),
   evt: (nodes) =>
     nodes.flatMap((own, node) =>
       own.map((time, at) => `${time.toFixed(6)} n${node} ${at % 2 ? 'down by a crash' : 'up'}`)
     ),
   fta: (nodes) =>
-    nodes.flatMap((own, node) => own.slice(1).map((time, at) => ftaRow(node, 1 - (at % 2), own[at]!, time)))
+    nodes.flatMap((own, node) =>
+      own.slice(1).map((time, at) => ftaRow(node, 1 - (at % 2), own[at]!, time))
+    )
 }
 
 const shuffled = <T>(all: T[]) => fc.shuffledSubarray(all, { minLength: all.length })
@@ -80,7 +92,9 @@ test('any trace has the same sessions in every format, order and way of saving',
     .chain((nodes) =>
       fc
         .constantFrom('avt', 'evt', 'fta')
-        .chain((format) => shuffled(WRITERS[format](nodes)).map((lines) => ({ nodes, format, lines })))
+        .chain((format) =>
+          shuffled(WRITERS[format](nodes)).map((lines) => ({ nodes, format, lines }))
+        )
     )
   const property = fc.property(files, savings, ({ nodes, format, lines }, saved) => {
     assert.deepEqual(
@@ -90,7 +104,10 @@ test('any trace has the same sessions in every format, order and way of saving',
     // No other format takes the file, and each names the right one.
     for (const other of Object.keys(WRITERS) as TraceFormat[])
       if (other !== format)
-        assert.throws(() => trace(other, saved(lines)), new RegExp(`It looks like churn.format: ${format}$`))
+        assert.throws(
+          () => trace(other, saved(lines)),
+          new RegExp(`It looks like churn.format: ${format}$`)
+        )
   })
   await fc.assert(property, { seed: 1, numRuns: 100 })
   assert.deepEqual(warnings, [])
@@ -103,11 +120,23 @@ test('what the formats have besides plain sessions', (t) => {
     '4-Infinity',
     '0-5,5-Infinity'
   ])
-  const rows = [ftaRow(1, 1, 0, 5), ftaRow(1, 1, 5, 9), ftaRow(1, 0, 6, 7), ftaRow(1, 1, 20, 'NULL')]
+  const rows = [
+    ftaRow(1, 1, 0, 5),
+    ftaRow(1, 1, 5, 9),
+    ftaRow(1, 0, 6, 7),
+    ftaRow(1, 1, 20, 'NULL')
+  ]
   const sessions = ['0-6,7-9,20-Infinity']
-  for (const header of [FTA_HEADER, `# ${FTA_HEADER}`, FTA_HEADER.toUpperCase().replace('STOP', 'END')])
+  for (const header of [
+    FTA_HEADER,
+    `# ${FTA_HEADER}`,
+    FTA_HEADER.toUpperCase().replace('STOP', 'END')
+  ])
     assert.deepEqual(trace('fta', [header, ...rows].join('\n')), sessions)
-  const cells = [FTA_HEADER.split(' '), ...rows.map((row) => row.split('\t').map((cell) => cell.trim()))]
+  const cells = [
+    FTA_HEADER.split(' '),
+    ...rows.map((row) => row.split('\t').map((cell) => cell.trim()))
+  ]
   const forms = [
     cells.map((row) => row.toReversed().map((cell) => `"${cell}"`)).map((row) => row.join(';')),
     cells.map((row) => row.join(',')),
@@ -147,7 +176,11 @@ test('a damaged trace is refused with its line and the cause', (t) => {
     ['fta', ftaRow(Number.NaN, 1, 0, 5), /the node_id 'NaN' is no number/],
     ['fta', 'node_id platform_id node_name', /the columns are not those of event_trace.tab/],
     ['fta', '0 0 1 3 a 1 0 5', /is not a row of event_trace.tab, with 9 cells/],
-    ['table', `${FTA_HEADER}\n${ftaRow(1, 1, 0, 5).replace('host ', '')}`, /It looks like churn.format: fta$/]
+    [
+      'table',
+      `${FTA_HEADER}\n${ftaRow(1, 1, 0, 5).replace('host ', '')}`,
+      /It looks like churn.format: fta$/
+    ]
   ] as const)
     assert.throws(() => trace(format, text), cause, text.slice(0, 50))
 })
@@ -159,7 +192,9 @@ test('any round trips are the same in every format and way of saving', async (t)
   const trips = fc.array(fc.integer({ min: -20, max: 500 }), { minLength: 6, maxLength: 6 })
   const property = fc.property(trips, savings, (drawn, saved) => {
     const msOf = (a: number, b: number) =>
-      a + b === 1 ? 80 : (drawn[pairs.findIndex((pair) => pair.join() === [a, b].sort().join())] ?? 0)
+      a + b === 1
+        ? 80
+        : (drawn[pairs.findIndex((pair) => pair.join() === [a, b].sort().join())] ?? 0)
     const square = (cell: (ms: number) => number) =>
       hosts.map((from) => hosts.map((to) => `${cell(msOf(from, to))} `).join(''))
     const topology = (perMs: number) => [
@@ -212,7 +247,10 @@ test('a gzip bomb, a cut gzip file and a tar archive are refused', (t) => {
       () => trace('avt', joined(count)),
       /data unpacks to more than 100 times its size; .* gunzip/
     )
-  assert.throws(() => trace('avt', megabyte.subarray(0, -9)), /data is a damaged or incomplete gzip file/)
+  assert.throws(
+    () => trace('avt', megabyte.subarray(0, -9)),
+    /data is a damaged or incomplete gzip file/
+  )
   const tar = Buffer.alloc(512).fill('ustar', 257, 262)
   assert.throws(() => trace('fta', gzipSync(tar)), /data is a tar archive; unpack it/)
 })
@@ -230,12 +268,20 @@ test('both simulators give a gzipped, published file the results of the plain ta
       latency: { file: file('trips', '0 40\n40 0') }
     },
     published: {
-      churn: { trace: file('hosts.avt.gz', gzipSync(WRITERS.avt(nodes).join('\n'))), format: 'avt' },
+      churn: {
+        trace: file('hosts.avt.gz', gzipSync(WRITERS.avt(nodes).join('\n'))),
+        format: 'avt'
+      },
       latency: { file: file('matrix.gz', gzipSync('0 40000\n40000 0')), format: 'king' }
     }
   } as const
   const experiment = {
-    ...{ duration: '5 s', seeds: 1, latency: { model: 'matrix' }, workload: { objects: 1, lookups: 9 } },
+    ...{
+      duration: '5 s',
+      seeds: 1,
+      latency: { model: 'matrix' },
+      workload: { objects: 1, lookups: 9 }
+    },
     ...{ variants, sweep: { depth: ['overlay', 'nodes'] } }
   } as const
   const results = await runExperiment(experiment, { out: join(folder, 'out'), threads: 1 })

@@ -48,7 +48,10 @@ loss: 5%
 overlay.timeout: 3 rtt
 churn.sessions: { distribution: weibull, shape: 0.5, mean: 10_000 s }
 workload.rate: 30 /min`).runs[0]!
-    assert.deepEqual([settings.warmup, settings.duration, settings.loss], [1_000_000, 1_800_000, 0.05])
+    assert.deepEqual(
+      [settings.warmup, settings.duration, settings.loss],
+      [1_000_000, 1_800_000, 0.05]
+    )
     assert.deepEqual(settings.overlay.timeout, { roundTrips: 3 })
     assert.equal(settings.churn.sessions.mean, 10_000_000)
     assert.equal(settings.workload.rate, 0.5)
@@ -62,7 +65,10 @@ latency.model: World
 overlay: { refresh: never, timeout: 500 msec }
 churn.sessions: { distribution: Log-normal, shape: 1, median: 1 week }
 workload.rate: 30 per minute`).runs[0]!
-    assert.deepEqual([settings.nodes, settings.warmup, settings.latency.model], [10_000, 7_200_000, 'world'])
+    assert.deepEqual(
+      [settings.nodes, settings.warmup, settings.latency.model],
+      [10_000, 7_200_000, 'world']
+    )
     assert.deepEqual([settings.overlay.refresh, settings.overlay.timeout], [0, { ms: 500 }])
     assert.equal(settings.churn.sessions.distribution, 'lognormal')
     assert.equal(settings.churn.sessions.median, 604_800_000)
@@ -108,8 +114,8 @@ workload.every: 10 s
 churn.sessions: { distribution: exponential, median: 1 h }
 phases:
   - { name: calm, duration: 10 min, measured: no }
-  - { duration: 50 min, churn.sessions.mean: 23 min, workload.lookups: 100, failures: 10 % }`).runs[0]!
-      .settings
+  - { duration: 50 min, churn.sessions.mean: 23 min, workload.lookups: 100, failures: 10 % }`)
+      .runs[0]!.settings
     assert.deepEqual(
       phases.map(({ name, duration, measured, failures, churn, workload }) => [
         ...[name, duration, measured, failures],
@@ -267,7 +273,9 @@ describe('errors of an experiment file', () => {
     ['another format', '{', '1: this is not YAML: ']
   ]
   for (const [what, text, says] of cases)
-    it(what, () => assert.ok(faults(text).startsWith(says), `${faults(text)}\n\nrather than\n\n${says}`))
+    it(what, () =>
+      assert.ok(faults(text).startsWith(says), `${faults(text)}\n\nrather than\n\n${says}`)
+    )
 
   it('lists the fields of the group if no name is near', () => {
     assert.match(
@@ -289,7 +297,10 @@ describe('errors of an experiment file', () => {
         ['n=2', 2, undefined, undefined]
       ]
     )
-    assert.match(faults('depth: nodes\nworkload.objects: 9\nquorum: 2/3/1'), /^3: an object has n = 2 copies/)
+    assert.match(
+      faults('depth: nodes\nworkload.objects: 9\nquorum: 2/3/1'),
+      /^3: an object has n = 2 copies/
+    )
   })
 
   it('reports all of them', () => {
@@ -301,7 +312,10 @@ describe('errors of an experiment file', () => {
   })
 
   it('a field may belong to one variant only', () => {
-    assert.equal(faults('overlay.successors: 8\nsweep: { overlay.protocol: [chord, kademlia] }'), 'none')
+    assert.equal(
+      faults('overlay.successors: 8\nsweep: { overlay.protocol: [chord, kademlia] }'),
+      'none'
+    )
   })
 })
 
@@ -337,8 +351,14 @@ describe('a large experiment', () => {
   })
 
   it('is refused if its aliases stand for too much', () => {
-    assert.match(faults(`a: &a [${'1,'.repeat(1_000)}]\n${variants(200, '*a')}`), /more than 150000 tokens/)
-    assert.equal(read('nodes: &a 20\nvariants: { a: &a { nodes: 30 }, b: *a }').runs[1]?.settings.nodes, 30)
+    assert.match(
+      faults(`a: &a [${'1,'.repeat(1_000)}]\n${variants(200, '*a')}`),
+      /more than 150000 tokens/
+    )
+    assert.equal(
+      read('nodes: &a 20\nvariants: { a: &a { nodes: 30 }, b: *a }').runs[1]?.settings.nodes,
+      30
+    )
   })
 
   it('is refused before the phases of its variants are built', () => {
@@ -347,8 +367,13 @@ describe('a large experiment', () => {
   })
 
   it('does not repeat its variants for each expectation', () => {
-    const [one, other] = read(`${variants(60)}expect: [success above 1 %, success above 2 %]`).expect
+    const [one, other] = read(
+      `${variants(60)}expect: [success above 1 %, success above 2 %]`
+    ).expect
     assert.equal(one?.variants, other?.variants)
-    assert.match(faults(`${variants(60)}expect: [{ success: above 1 %, variant: x }]`), /v49 or 10 more$/)
+    assert.match(
+      faults(`${variants(60)}expect: [{ success: above 1 %, variant: x }]`),
+      /v49 or 10 more$/
+    )
   })
 })

@@ -98,8 +98,14 @@ test('after an interruption, only the runs that are missing are carried out', as
     progress: ({ finished }) => finished === 1 && stop.abort(reason)
   })
   await assert.rejects(stopped, reason)
-  assert.equal((await readdir(join(halved, 'runs'))).filter((name) => name.endsWith('.json')).length, 1)
-  await assert.rejects(compareFolders(halved, halved), failsWith('RESULTS_INVALID', /has not finished; run/))
+  assert.equal(
+    (await readdir(join(halved, 'runs'))).filter((name) => name.endsWith('.json')).length,
+    1
+  )
+  await assert.rejects(
+    compareFolders(halved, halved),
+    failsWith('RESULTS_INVALID', /has not finished; run/)
+  )
   const seen: number[] = []
   await run(SMALL, halved, { progress: ({ finished }) => seen.push(finished) })
   assert.equal(seen[0], 1)
@@ -112,23 +118,34 @@ test('more seeds and other metrics extend results; other settings do not replace
   await run(SMALL, folder)
   const seen: number[] = []
   const longer = `${SMALL.replace('seeds: 2', 'seeds: 3')}measure: [wait.max]\n`
-  const { variants } = await run(longer, folder, { progress: ({ finished }) => seen.push(finished) })
+  const { variants } = await run(longer, folder, {
+    progress: ({ finished }) => seen.push(finished)
+  })
   assert.equal(seen[0], 2)
   assert.ok(variants[0]?.results.every(({ metrics }) => metrics['wait.max'] !== undefined))
   const changed = SMALL.replace('nodes: 40', 'nodes: 41')
-  await assert.rejects(run(changed, folder), failsWith('RESULTS_TAKEN', /have changed since \(3 of 3 runs\)/))
+  await assert.rejects(
+    run(changed, folder),
+    failsWith('RESULTS_TAKEN', /have changed since \(3 of 3 runs\)/)
+  )
   await rm(join(folder, 'runs'), { recursive: true })
   await assert.rejects(run(SMALL, folder), failsWith('RESULTS_TAKEN', /because runs was deleted/))
   await run(changed, folder, { replace: true })
   assert.equal((await manifestOf(folder)).variants[0].settings.nodes, 41)
   const again: number[] = []
   await run(changed, folder, { replace: true, progress: ({ finished }) => again.push(finished) })
-  assert.equal(again[0], 0, 'complete results are measured again, because real networks differ each time')
+  assert.equal(
+    again[0],
+    0,
+    'complete results are measured again, because real networks differ each time'
+  )
 })
 
 /** The files that do not depend on the machine, with their contents. */
 async function contentsOf(folder: string): Promise<Record<string, string>> {
-  const names = (await readdir(folder, { recursive: true })).filter((name) => !/^(?:runs|machine)/.test(name))
+  const names = (await readdir(folder, { recursive: true })).filter(
+    (name) => !/^(?:runs|machine)/.test(name)
+  )
   const read = (name: string) => (name.includes('.') ? readFile(join(folder, name), 'utf8') : '')
   return Object.fromEntries(await Promise.all(names.map(async (name) => [name, await read(name)])))
 }
@@ -195,7 +212,10 @@ test('a folder with other files, and a file that is not there, are named', async
   const folder = await temporary(t)
   await writeFile(join(folder, 'thesis.tex'), '')
   await mkdir(join(folder, 'runs'))
-  await assert.rejects(run(SMALL, folder, { replace: true }), failsWith('RESULTS_TAKEN', /has other files/))
+  await assert.rejects(
+    run(SMALL, folder, { replace: true }),
+    failsWith('RESULTS_TAKEN', /has other files/)
+  )
   const text = `${SMALL}latency: { model: matrix, file: absent.tsv }\n`
   await assert.rejects(
     run(text, join(folder, 'new')),
@@ -214,9 +234,12 @@ test('the report and the plots are whole for one variant, for many, and if every
     await run(text, join(folder, kind))
     const plots = await readdir(join(folder, kind, 'plots'))
     assert.ok(plots.length > 0)
-    const drawn = await Promise.all(plots.map((name) => readFile(join(folder, kind, 'plots', name), 'utf8')))
+    const drawn = await Promise.all(
+      plots.map((name) => readFile(join(folder, kind, 'plots', name), 'utf8'))
+    )
     const report = await readFile(join(folder, kind, 'report.html'), 'utf8')
-    for (const text of [...drawn, report]) assert.doesNotMatch(text, /NaN|undefined|Infinity|∞/, kind)
+    for (const text of [...drawn, report])
+      assert.doesNotMatch(text, /NaN|undefined|Infinity|∞/, kind)
     for (const svg of nonEmpty(drawn.filter((one) => one.startsWith('<svg'))))
       assert.ok(report.includes(svg), kind)
     assert.match(report, /Small &#60;networks&#62; &#38; few lookups/)
@@ -265,7 +288,10 @@ test('a logarithmic axis is drawn in the unit that suits its middle', () => {
 })
 
 test('the data of such a plot, and an axis with a label of its own, have the unit of the largest value', () => {
-  assert.match(dataOf(latencyFigure(60, 100_000)), /^series,kind,Latency \(min\),.*\n.*,measured,0\.001,0,/)
+  assert.match(
+    dataOf(latencyFigure(60, 100_000)),
+    /^series,kind,Latency \(min\),.*\n.*,measured,0\.001,0,/
+  )
   assert.match(
     draw(latencyFigure(60, 100_000, 'plots: [{ plot: latency, xLabel: Minutes }]')),
     />0\.01<.*>Minutes</
@@ -310,7 +336,10 @@ expect:
   - { success: 50 % within 1 %, variant: k=4 }
   - { success: above 20 %, variant: k=8, published: no }`)
   assert.ok(figure !== undefined)
-  assert.match(draw(figure), /width="240pt".*font-size="8".*>published<.*>expected bound<.*>Bucket size k</)
+  assert.match(
+    draw(figure),
+    /width="240pt".*font-size="8".*>published<.*>expected bound<.*>Bucket size k</
+  )
   const [head, ...rows] = dataOf(figure).trimEnd().split('\n')
   assert.equal(head, 'series,kind,Bucket size k,Successful lookups (%),low,high')
   assert.deepEqual(rows, [
@@ -321,7 +350,8 @@ expect:
   ])
 })
 
-const GRID = 'variants: { a: {}, b: {} }\nsweep: { nat.share: [0 %, 20 %, 40 %], overlay.k: [4, 8] }\n'
+const GRID =
+  'variants: { a: {}, b: {} }\nsweep: { nat.share: [0 %, 20 %, 40 %], overlay.k: [4, 8] }\n'
 
 test('the file chooses the plots, their axes, their series and their words', () => {
   const [first, second, third, ...rest] = figures(`${GRID}
@@ -330,8 +360,14 @@ plots:
   - { plot: success, x: overlay.k, series: [b nat.share=40%, a nat.share=0%], yScale: log }
   - { plot: latency, name: cdf, title: Delay, xLabel: Wait (ms), series: { b k=8 nat.share=0%: Theirs, a k=8: } }
   - success`)
-  assert.deepEqual([first?.name, second?.name, third?.name, rest], ['success', 'cdf', 'success-2', []])
-  assert.deepEqual([first?.x.label, first?.y.label, first?.y.scale], ['Bucket', 'found in time (%)', 'log'])
+  assert.deepEqual(
+    [first?.name, second?.name, third?.name, rest],
+    ['success', 'cdf', 'success-2', []]
+  )
+  assert.deepEqual(
+    [first?.x.label, first?.y.label, first?.y.scale],
+    ['Bucket', 'found in time (%)', 'log']
+  )
   assert.deepEqual(
     first?.series.map(({ name }) => name),
     ['b, NAT = 40 %', 'Ours, open']
@@ -353,7 +389,10 @@ test('a plotted metric is measured, and a plot without values is warned of', asy
     folder
   )
   assert.deepEqual((await readdir(join(folder, 'plots'))).sort(), ['wait.max.csv', 'wait.max.svg'])
-  assert.match(await readFile(join(folder, 'plots/wait.max.csv'), 'utf8'), /^,measured,recursive,\d/m)
+  assert.match(
+    await readFile(join(folder, 'plots/wait.max.csv'), 'utf8'),
+    /^,measured,recursive,\d/m
+  )
   assert.ok(warningsOf(study).some(({ text }) => text.includes('The plot lifetimes is left out')))
 })
 
@@ -375,7 +414,9 @@ test('a wrong plot or label is refused, with what is allowed', () => {
 
 test('a logarithmic axis names the values of a geometric sweep, and a label keeps a value with its field', () => {
   const textsOf = (more: string) =>
-    [...draw(figures(more)[0] ?? assert.fail()).matchAll(/>([^<>]+)<\/text>/g)].map(([, text]) => text)
+    [...draw(figures(more)[0] ?? assert.fail()).matchAll(/>([^<>]+)<\/text>/g)].map(
+      ([, text]) => text
+    )
   const sweep = 'sweep: { overlay.k: [3, 9, 27] }\n'
   assert.match(`${textsOf(`${sweep}plots: [{ plot: success, xScale: log }]`)}`, /,3,9,27,/)
   for (let length = 1; length < 30; length++) {
@@ -396,11 +437,18 @@ test('twelve series have twelve styles, and their legend leaves most of the plot
     const [first, second] = figure.series
     // The first variant has no values.
     const parts = first?.name.replace(' (no values)', '').split(', ') ?? []
-    const series = figure.series.with(0, { name: parts.join(', '), parts, points: second?.points ?? [] })
+    const series = figure.series.with(0, {
+      name: parts.join(', '),
+      parts,
+      points: second?.points ?? []
+    })
     const svg = draw({ ...figure, series })
     const [, height, top] = /height="([\d.]+)pt".*?"M[\d.]+ ([\d.]+)V/s.exec(svg) ?? []
     assert.ok(Number(top) / Number(height) < most, `${top} of ${height}`)
-    assert.equal(new Set(stylesOf(series).styles.map(({ colour, dashes }) => colour + dashes)).size, 12)
+    assert.equal(
+      new Set(stylesOf(series).styles.map(({ colour, dashes }) => colour + dashes)).size,
+      12
+    )
   }
 })
 
@@ -409,7 +457,9 @@ test('the colours of plots differ in grey print', () => {
     const linear = [...Buffer.from(colour.slice(1), 'hex')].map((byte) => (byte / 255) ** 2.2)
     return (
       116 *
-        Math.cbrt([0.2126, 0.7152, 0.0722].reduce((sum, weight, at) => sum + weight * (linear[at] ?? 0), 0)) -
+        Math.cbrt(
+          [0.2126, 0.7152, 0.0722].reduce((sum, weight, at) => sum + weight * (linear[at] ?? 0), 0)
+        ) -
       16
     )
   })
@@ -439,7 +489,9 @@ test('compare pairs seeds, and says what is more than chance', async (t) => {
   const { variants, isSame } = await compareFolders(near, far)
   assert.equal(isSame, false)
   assert.equal(variants[0]?.seeds, 3)
-  assert.deepEqual(variants[0]?.changed, [{ setting: 'latency.roundTrip', before: '10', after: '100' }])
+  assert.deepEqual(variants[0]?.changed, [
+    { setting: 'latency.roundTrip', before: '10', after: '100' }
+  ])
   const of = (name: string) => variants[0]?.metrics.find(({ metric }) => metric === name)
   assert.equal(of('latency.p50')?.isBeyondChance, true)
   assert.ok((of('latency.p50')?.difference.mean ?? 0) > 50)
@@ -455,7 +507,10 @@ test('why repeats a lookup, and lists its requests and what it should have found
   assert.equal(story.row.seed, 2)
   assert.equal(story.steps.length, story.row.requests)
   assert.equal(story.wanted.length, story.row.wanted)
-  assert.match(explainLookup(story), /^Lookup 42 \(all, seed 2\): .* after the start, node \d+ looked for/)
+  assert.match(
+    explainLookup(story),
+    /^Lookup 42 \(all, seed 2\): .* after the start, node \d+ looked for/
+  )
   assert.match(explainLookup(story), /Truly nearest to the key: 20 nodes\. It found/)
   await assert.rejects(
     traceOf(folder, 61, () => {}),
@@ -472,7 +527,9 @@ overlay: { k: 10, replicas: 10, answers: 3, returned: 2, returnedToPuts: 4 }
 workload: { objects: 5, lookups: 50 }
 adversaries.beside: 8`
   await run(text, folder)
-  const story = explainLookup((await traceOf(folder, undefined, () => {})) ?? assert.fail('no lookup failed'))
+  const story = explainLookup(
+    (await traceOf(folder, undefined, () => {})) ?? assert.fail('no lookup failed')
+  )
   assert.match(story, /Node \d+ \(\w+\), an adversary, answered/)
   assert.match(story, /^Adversaries: \d+ of the \d+ nodes that it asked/m)
 })
@@ -484,13 +541,21 @@ test('why names the cause of a failure in Chord, who passed the lookup on, and a
       `nodes: 40\nworkload.lookups: 200\nphases: [{ duration: 1 min, joins: 100 % }]\n${more}`,
       folder
     )
-    return explainLookup((await traceOf(folder, undefined, () => {})) ?? assert.fail('no lookup failed'))
+    return explainLookup(
+      (await traceOf(folder, undefined, () => {})) ?? assert.fail('no lookup failed')
+    )
   }
   const chord = await firstFailure('overlay: { protocol: chord, routing: recursive }')
   assert.match(chord, /Node \d+ passed it to node \d+/)
-  assert.match(chord, /It found 0\.\n {2}Missed, the nearest node that it reached had an outdated list/)
+  assert.match(
+    chord,
+    /It found 0\.\n {2}Missed, the nearest node that it reached had an outdated list/
+  )
   const ring = await firstFailure('overlay.protocol: ring\nworkload.objects: 20')
-  assert.match(ring, /Online with the object: 1 node\. It found 0\.\n {2}Missed, not responsible for the key/)
+  assert.match(
+    ring,
+    /Online with the object: 1 node\. It found 0\.\n {2}Missed, not responsible for the key/
+  )
 })
 
 test('the warning of lost objects advises to republish them, which helps', async (t) => {
@@ -503,7 +568,10 @@ workload: { objects: 50, lookups: 900 }
 variants: { once: {}, again: { workload.republish: 1 min } }`
   const study = await run(text, temporaryFolder(t))
   const drifts = warningsOf(study).filter(({ kind }) => kind === 'drift')
-  assert.match(drifts[0]?.text ?? '', /^once: success falls .* Store them again \(workload.republish\)/)
+  assert.match(
+    drifts[0]?.text ?? '',
+    /^once: success falls .* Store them again \(workload.republish\)/
+  )
   assert.ok((study.variants[1]?.results[0]?.metrics.success ?? 0) > 0.9)
 })
 
@@ -524,11 +592,16 @@ test('a file for both depths is warned of whatever they do not share', () => {
       .join('\n')
   }
   assert.equal(warned('overlay: { replicas: 5, handshake: 3, timeout: 5 s }\nquorum.n: 5'), '')
-  assert.match(warned(''), /^depth=overlay: Copies of an object: 20 in the model .* but 3 in whole nodes/)
+  assert.match(
+    warned(''),
+    /^depth=overlay: Copies of an object: 20 in the model .* but 3 in whole nodes/
+  )
   assert.match(warned('quorum.n: 5'), /ignores quorum.n,.*20 in the model .* but 5/s)
   assert.match(warned('overlay.replicas: 1'), /depth=nodes: Whole nodes ignore overlay.replicas,/)
   assert.match(
-    warned('overlay: { replicas: 3, end: reached }\nworkload.puts: 50 %\nworkload.sizes.mean: 1 kB'),
+    warned(
+      'overlay: { replicas: 3, end: reached }\nworkload.puts: 50 %\nworkload.sizes.mean: 1 kB'
+    ),
     /^depth=overlay: .* ignores workload.puts, workload.sizes.mean, .*\ndepth=nodes: .* ignore overlay.end, [^\n]*$/
   )
 })

@@ -7,5 +7,14 @@ export function lookupRow(more: Partial<LookupRow>): LookupRow {
 }
 
 export function nodeRow(more: Partial<NodeRow>): NodeRow {
-  return { node: 0, id: '00', served: 0, sentBytes: 0, receivedBytes: 0, entries: [], stale: [], ...more }
+  return {
+    node: 0,
+    id: '00',
+    served: 0,
+    sentBytes: 0,
+    receivedBytes: 0,
+    entries: [],
+    stale: [],
+    ...more
+  }
 }

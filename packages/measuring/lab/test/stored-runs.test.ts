@@ -12,5 +12,8 @@ test('a result that no run can have written is refused by its name', async (t) =
   const file = join(task.folder, 'a.json')
   writeFileSync(file, '')
   truncateSync(file, 2 ** 29)
-  await assert.rejects(findFinished(task), { code: 'RESULTS_INVALID', message: /a.json is too large/ })
+  await assert.rejects(findFinished(task), {
+    code: 'RESULTS_INVALID',
+    message: /a.json is too large/
+  })
 })

@@ -65,14 +65,20 @@ it('refuses what it would have to guess, and names the file, the line and the ca
     ['node,start,end', /:1: no rows follow/],
     ['node,start,end\na,1,1', /:1: no session has a length/],
     ['n\0o\0d\0e\0', /data\.csv is not UTF-8; save it as UTF-8/],
-    ['Title\nwho,joined,left\na,0,9', /:2: 'who joined left' is no session and no header; name the columns/],
+    [
+      'Title\nwho,joined,left\na,0,9',
+      /:2: 'who joined left' is no session and no header; name the columns/
+    ],
     ['a,,9\nb,0,9', /:1: 'a {2}9' is no session/],
     ['start,end\n0,9', /:1: .*name the columns node/],
     ['a,0\nb,5', /:1: .*name the columns node/],
     ['node,start,start_s,end\na,0,1,9', /'start' and 'start_s' mean the same/],
     ['node,start (min),end\na,0,9', /name the units of both/],
     ['node,start,end (min)\na,0,9', /name the units of both/],
-    ['Sessions in hours\nnode,start,end\na,0,9', /:1: a title names the unit 'hours'.*start \(min\)/],
+    [
+      'Sessions in hours\nnode,start,end\na,0,9',
+      /:1: a title names the unit 'hours'.*start \(min\)/
+    ],
     ['a,1700000000000,', /:1: .* is too large; .* start \(ms\)/],
     ['a,1801430001,1.80144E+09', /'1\.80144E\+09' in column 3 is a rounded Unix time/],
     ['a;1.800;5.400', /'1\.800' in column 2 may have decimals or a thousands separator/],
@@ -107,7 +113,10 @@ it('a warning is among those of the experiment, for both simulators', async (t) 
   const folder = temporaryFolder(t)
   const trace = join(folder, 'sessions.csv')
   writeFileSync(trace, 'a,0,9\nb,0,9\nB,0,9')
-  for (const [name, workload] of Object.entries({ overlay: { lookups: 3 }, nodes: { objects: 1 } })) {
+  for (const [name, workload] of Object.entries({
+    overlay: { lookups: 3 },
+    nodes: { objects: 1 }
+  })) {
     const experiment = { duration: '10 s', seeds: 1, churn: { trace }, workload }
     const { warnings } = await runExperiment(experiment, { out: join(folder, name), threads: 1 })
     assert.ok(
@@ -140,7 +149,9 @@ it('does not take a pause of the lab’s crawler for a departure', (t) => {
     'b,7,,open,1,true',
     'a,8,,open,1,false'
   ]
-  const { sessions, warnings } = warningsOf(t)(`node,start,end,state,seconds,start_known\n${rows.join('\n')}`)
+  const { sessions, warnings } = warningsOf(t)(
+    `node,start,end,state,seconds,start_known\n${rows.join('\n')}`
+  )
   const spans = sessions.map((all) => all.map(({ from, to }) => `${from}-${to}`).join())
   assert.deepEqual([spans, warnings], [['0-6000,8000-Infinity', '0-1000,7000-Infinity'], []])
 })
@@ -171,12 +182,15 @@ it('reads a crawl’s sessions alike with any further columns, order and letter 
     fc.constantFrom(',', ';', '\t'),
     fc.boolean(),
     (columns, rows, delimiter, isUpperCase) => {
-      const saved = (cell: string) => (/[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
+      const saved = (cell: string) =>
+        /[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell
       const text = [0, ...rows]
         .map((row) => columns.map((cells) => saved(cells[row])).join(delimiter))
         .join('\r\n')
       const { sessions, warnings } = read(isUpperCase ? text.toUpperCase() : text)
-      const spans = sessions.map((all) => all.map(({ from, to }) => `${from / 60_000}-${to / 60_000}`).join())
+      const spans = sessions.map((all) =>
+        all.map(({ from, to }) => `${from / 60_000}-${to / 60_000}`).join()
+      )
       assert.deepEqual([spans.sort(), warnings], [['0-1,7-Infinity', '0-8'], []], text)
     }
   )
@@ -185,8 +199,14 @@ it('reads a crawl’s sessions alike with any further columns, order and letter 
 
 it('warns if a crawl’s sessions lack a column that tells a pause from a departure', (t) => {
   const read = warningsOf(t)
-  assert.match(read('node,start,end,state\na,0,1,lost').warnings.join(), /the column start_known is missing/)
-  assert.match(read('node,start,end,start_known\na,0,1,false').warnings.join(), /the column state is missing/)
+  assert.match(
+    read('node,start,end,state\na,0,1,lost').warnings.join(),
+    /the column start_known is missing/
+  )
+  assert.match(
+    read('node,start,end,start_known\na,0,1,false').warnings.join(),
+    /the column state is missing/
+  )
   assert.deepEqual(read('node,start,end,state\na,0,1,ended').warnings, [])
 })
 
@@ -207,7 +227,10 @@ it('warns of sessions that a # in an unused first column turns into comments', (
     assert.deepEqual(read(text).sessions, sessions, text)
     assert.match(read(text).warnings.join(), /begin with # \(2, the first in line 3\)/, text)
   }
-  for (const text of ['a,0,9\n# b,0', 'note,node,start,end\nx,a,0,9\n# a remark\n# see,rows,two,and 3'])
+  for (const text of [
+    'a,0,9\n# b,0',
+    'note,node,start,end\nx,a,0,9\n# a remark\n# see,rows,two,and 3'
+  ])
     assert.deepEqual(read(text), { sessions, warnings: [] }, text)
 })
 
@@ -224,14 +247,24 @@ it('stores the objects of a crawler’s trace in the whole network, in both simu
   const trace = join(folder, 'sessions.csv')
   writeFileSync(trace, CRAWLED)
   const experiment = {
-    ...{ warmup: '200 s', duration: '5 s', seeds: 1, churn: { trace }, upkeep: '1 min', overlay: { k: 4 } },
+    ...{
+      warmup: '200 s',
+      duration: '5 s',
+      seeds: 1,
+      churn: { trace },
+      upkeep: '1 min',
+      overlay: { k: 4 }
+    },
     ...{
       workload: { objects: 30, lookups: 50 },
       measure: ['stored.max'],
       sweep: { depth: ['overlay', 'nodes'] }
     }
   }
-  const { variants, warnings } = await runExperiment(experiment, { out: join(folder, 'out'), threads: 1 })
+  const { variants, warnings } = await runExperiment(experiment, {
+    out: join(folder, 'out'),
+    threads: 1
+  })
   assert.deepEqual(
     variants.map(({ estimate }) => [estimate('success')?.mean, estimate('stored.max')!.mean < 25]),
     [
@@ -239,7 +272,10 @@ it('stores the objects of a crawler’s trace in the whole network, in both simu
       [1, true]
     ]
   )
-  assert.match(warnings.map(({ text }) => text).join(), /begins with 1 of its usual 20 nodes\. So that/)
+  assert.match(
+    warnings.map(({ text }) => text).join(),
+    /begins with 1 of its usual 20 nodes\. So that/
+  )
 })
 
 it('changes only the warm-up of a trace that begins too small, and says if that is too short', (t) => {
@@ -249,7 +285,11 @@ it('changes only the warm-up of a trace that begins too small, and says if that 
     const warnings: string[] = []
     const { settings } = readExperiment(`duration: 1 h\n${fields}`, '/one.yaml').runs[0]!
     const sessions = sessionsFor(path, settings, (text) => warnings.push(text))
-    return { sessions, first: sessions.filter(([one]) => one?.from === 0).length, said: warnings.join() }
+    return {
+      sessions,
+      first: sessions.filter(([one]) => one?.from === 0).length,
+      said: warnings.join()
+    }
   }
   const objects = 'workload.objects: 1\nwarmup:'
   const [short, none] = [fit(CRAWLED, `${objects} 50 s`), fit(CRAWLED, `${objects} 0`)]

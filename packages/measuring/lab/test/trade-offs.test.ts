@@ -20,7 +20,11 @@ const RESULTS = [
 ] as const
 
 function figureOf(plot: string, variants = SWEEP, successOf = (_latency: number) => 1) {
-  const experiment = readExperiment(`${variants}\nseeds: 2\nplots: [${plot}]`, 'one.yaml', metricFault)
+  const experiment = readExperiment(
+    `${variants}\nseeds: 2\nplots: [${plot}]`,
+    'one.yaml',
+    metricFault
+  )
   const results = experiment.runs.map(({ seed }, at) => {
     const [bandwidth, latency] = RESULTS[at >> 1]!
     const noise = seed - 1.5
@@ -71,7 +75,8 @@ test('numbers and groups of values are the points of a series, and variants are 
     'overlay.timeout: [2 rtt, 3 rtt]',
     'overlay: [{ k: 2 }, { b: 2 }]'
   ]) {
-    const { series = [] } = figureOf(LATENCY, `variants: { a: null, b: null }\nsweep: { ${sweep} }`) ?? {}
+    const { series = [] } =
+      figureOf(LATENCY, `variants: { a: null, b: null }\nsweep: { ${sweep} }`) ?? {}
     assert.deepEqual(
       series.map(({ name, points }) => `${name} ${points.length}`),
       ['a 2', 'b 2'],
@@ -96,7 +101,10 @@ test('the picture joins and rings the best points, and the table says which vari
     `${header}`,
     /\(bytes\/s\),Median latency \(ms\),low,high,x low,x high,success,variant,trade-off$/
   )
-  assert.match(`${first}`, /,10,300,293.6\d+,306.3\d+,3.6\d+,16.3\d+,1,protocol=kademlia k=4,best of all$/)
+  assert.match(
+    `${first}`,
+    /,10,300,293.6\d+,306.3\d+,3.6\d+,16.3\d+,1,protocol=kademlia k=4,best of all$/
+  )
 })
 
 test('both metrics are measured, and a wrong x is refused', () => {
@@ -125,12 +133,16 @@ test('a variant that fails more does not compete, unless an axis charges for fai
   const wait = '{ plot: wait.mean, x: bandwidth.mean }'
   assert.match(`${ranks(wait, SWEEP, fastestHas(0.73))}`, /fails more/)
   assert.deepEqual(ranks(wait, `${SWEEP}\nworkload.failed: 4 s`, fastestHas(0.73)), ranks(LATENCY))
-  assert.match(`${ranks(LATENCY, `${SWEEP}\nworkload.failed: 4 s`, fastestHas(0.73))}`, /fails more/)
+  assert.match(
+    `${ranks(LATENCY, `${SWEEP}\nworkload.failed: 4 s`, fastestHas(0.73))}`,
+    /fails more/
+  )
 })
 
 test('each point has the number of its setting, and a wide axis is logarithmic', () => {
   const svg = draw(figureOf(LATENCY)!)
-  const texts = (part: string) => Array.from(part.matchAll(/>([^<>]+)<\/text>/g), ([, text]) => text)
+  const texts = (part: string) =>
+    Array.from(part.matchAll(/>([^<>]+)<\/text>/g), ([, text]) => text)
   const [tags = '', key = ''] = svg.split('<g font-size="6">')[1]!.split('</g>')
   assert.deepEqual(texts(tags), ['2', '1', '3', '1', '2', '3'])
   assert.deepEqual(texts(key), ['1: k = 2', '2: k = 4', '3: k = 8'])

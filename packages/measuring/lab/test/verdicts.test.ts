@@ -16,29 +16,46 @@ function studyOf(metric: string, expected: string, values: readonly (number | un
     samples: {},
     warnings: []
   }))
-  return { experiment, variants: variantsOf(experiment.runs, finished), on: 'sim', version: '' } as const
+  return {
+    experiment,
+    variants: variantsOf(experiment.runs, finished),
+    on: 'sim',
+    version: ''
+  } as const
 }
 
-const verdictOf = (...given: Parameters<typeof studyOf>) => verdictsOf(studyOf(...given))[0] ?? assert.fail()
+const verdictOf = (...given: Parameters<typeof studyOf>) =>
+  verdictsOf(studyOf(...given))[0] ?? assert.fail()
 
 test('a bound inside the interval is undecided, on either side of the mean', () => {
   // The interval is 2 ± 2.48.
-  const outcomes = ['below 5', 'below 3', 'above 3', 'above 5', '2 within 1', 'between 0 and 5'].map(
-    (expected) => {
-      const { outcome, isMet } = verdictOf('hops.mean', expected, [1, 2, 3])
-      assert.equal(isMet, outcome === 'met')
-      return outcome
-    }
-  )
+  const outcomes = [
+    'below 5',
+    'below 3',
+    'above 3',
+    'above 5',
+    '2 within 1',
+    'between 0 and 5'
+  ].map((expected) => {
+    const { outcome, isMet } = verdictOf('hops.mean', expected, [1, 2, 3])
+    assert.equal(isMet, outcome === 'met')
+    return outcome
+  })
   assert.deepEqual(outcomes, ['met', 'undecided', 'undecided', 'missed', 'undecided', 'met'])
-  assert.match(reportOf(studyOf('hops.mean', 'below 3', [1, 2, 3]), []), /undecided<\/b>: about 7 seeds/)
+  assert.match(
+    reportOf(studyOf('hops.mean', 'below 3', [1, 2, 3]), []),
+    /undecided<\/b>: about 7 seeds/
+  )
 })
 
 test('the seeds that would decide it follow from Student’s distribution', () => {
   // With a deviation of 1, six seeds give ± 2.571 / √6 = 1.05, and seven give ± 2.447 / √7 = 0.92.
   assert.equal(verdictOf('hops.mean', 'below 3', [1, 2, 3]).seedsNeeded, 7)
   assert.equal(verdictOf('hops.mean', 'above 3', [1, 2, 3]).seedsNeeded, 7)
-  assert.equal(verdictOf('hops.mean', 'below 3', [1, undefined, 2, undefined, 3, undefined]).seedsNeeded, 14)
+  assert.equal(
+    verdictOf('hops.mean', 'below 3', [1, undefined, 2, undefined, 3, undefined]).seedsNeeded,
+    14
+  )
   assert.match(seedsAdvice(verdictOf('hops.mean', 'below 2', [1, 2, 3])), /too near to the bound/)
 })
 
@@ -53,7 +70,10 @@ test('one seed decides nothing, and seeds that agree decide exactly', () => {
 
 test('the report escapes the names of settings', () => {
   const study = studyOf('lookups', 'below 9', [1])
-  const variants = study.variants.map((one) => ({ ...one, settings: { ...one.settings, '<img>': 1 } }))
+  const variants = study.variants.map((one) => ({
+    ...one,
+    settings: { ...one.settings, '<img>': 1 }
+  }))
   assert.match(reportOf({ ...study, variants }, []), /<td>&#60;img&#62;<\/td>/)
 })
 

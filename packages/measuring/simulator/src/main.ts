@@ -42,7 +42,10 @@ async function main(): Promise<number> {
 }
 
 function show(result: RunResult, trace: boolean): number {
-  if (trace) process.stdout.write(`${result.trace.events.map((event) => abridged(line(event))).join('\n')}\n`)
+  if (trace)
+    process.stdout.write(
+      `${result.trace.events.map((event) => abridged(line(event))).join('\n')}\n`
+    )
   console.log(summary(result))
   return result.violations.length === 0 ? 0 : 1
 }
@@ -75,7 +78,12 @@ async function seeds(command: Command & { what: 'seeds' }): Promise<number> {
 }
 
 /** Runs consecutive seeds from a random one on until the time is over, and saves the plans of the first failures. */
-async function hunt({ minutes, family, fair, workers }: Command & { what: 'hunt' }): Promise<number> {
+async function hunt({
+  minutes,
+  family,
+  fair,
+  workers
+}: Command & { what: 'hunt' }): Promise<number> {
   const until = Date.now() + minutes * 60_000
   let at = Math.floor(Math.random() * 1_000_000_000)
   const next = (): string | undefined => (Date.now() < until ? family + at++ : undefined)

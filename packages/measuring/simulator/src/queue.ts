@@ -67,7 +67,10 @@ export class Queue<Event> {
       let min = child
       for (let other = child + 1, end = Math.min(child + 4, size); other < end; other++) {
         const difference = (times[other] as number) - (times[min] as number)
-        if (difference < 0 || (difference === 0 && (orders[other] as number) < (orders[min] as number)))
+        if (
+          difference < 0 ||
+          (difference === 0 && (orders[other] as number) < (orders[min] as number))
+        )
           min = other
       }
       const difference = time - (times[min] as number)

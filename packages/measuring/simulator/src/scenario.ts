@@ -46,7 +46,13 @@ import { type Handle, handleAtOnce, type OnRejected } from './world/sandbox.ts'
 import type { TraceEvent } from './world/trace.ts'
 import { line } from './world/trace-text.ts'
 import { VERIFIER } from './world/users.ts'
-import { type Machine, type OperatorQuery, type Report, type RequestOptions, World } from './world/world.ts'
+import {
+  type Machine,
+  type OperatorQuery,
+  type Report,
+  type RequestOptions,
+  World
+} from './world/world.ts'
 
 export interface SimulationOptions {
   /** The seed of all randomness. Default: `scenario`. */
@@ -131,12 +137,21 @@ export interface Simulation {
    * @param seen the last state, as a `Watch` had it
    * @param onOver called when the watch has its state, or is broken
    */
-  watch(node: NodeId, request: GetRequest, caller: Caller, seen?: unknown, onOver?: () => void): Watch
+  watch(
+    node: NodeId,
+    request: GetRequest,
+    caller: Caller,
+    seen?: unknown,
+    onOver?: () => void
+  ): Watch
   put(node: NodeId, request: Without<PutRequest>): Call
   get(node: NodeId, request: Without<GetRequest>): Call
   delete(node: NodeId, request: Without<DeleteRequest>): Call
   /** An operator asks `node` about ordered objects. `report` is absent until it has answered, and `broken` says that it crashed before. */
-  question(node: NodeId, question: OperatorQuery): { readonly report?: Report; readonly broken: boolean }
+  question(
+    node: NodeId,
+    question: OperatorQuery
+  ): { readonly report?: Report; readonly broken: boolean }
   /** The number of groups of ordered objects, if the node is up and knows that they were created. */
   groups(node: NodeId): number | undefined
   /** Whether the node runs, and considers that peer to be up. */
@@ -219,15 +234,24 @@ export function createSimulation(
   given: SimulationOptions = {},
   buildNode: Build = (init) => new Node(init)
 ): Simulation {
-  const { seed = 'scenario', nodes = 5, latencyMs = 1, time = EPOCH_MS, behindNat = [], story = true } = given
+  const {
+    seed = 'scenario',
+    nodes = 5,
+    latencyMs = 1,
+    time = EPOCH_MS,
+    behindNat = [],
+    story = true
+  } = given
   const { handle = handleAtOnce, rejecting, classesOf, outside = NOTHING_OUTSIDE } = given
-  const names = typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => `n${at}`) : [...nodes]
+  const names =
+    typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => `n${at}`) : [...nodes]
   const farthestMs = typeof latencyMs === 'number' ? latencyMs : farthest(names, latencyMs)
   const worldOptions = optionsOf(given, farthestMs)
   const isSigned: Verifier['isSigned'] = (...signed) =>
     VERIFIER.isSigned(...signed) || given.isSigned?.(...signed) === true
   const verifier = { ...VERIFIER, isSigned }
-  const build: Build = (init) => buildNode({ ...init, verifier, skipsTime: true, ...classesOf?.(init.self) })
+  const build: Build = (init) =>
+    buildNode({ ...init, verifier, skipsTime: true, ...classesOf?.(init.self) })
   const world = new World(seed, worldOptions, build, { handle, rejecting })
   world.outside = outside
   if (!story) world.trace.listen(() => {})
@@ -264,7 +288,8 @@ export function createSimulation(
     }
   const skip = (ms: Millis): void => {
     const hosts = names.map((name) => world.host(name))
-    if (world.agenda.now - faultAt < SKIP.afterFaultMs || hosts.some(({ isStalled }) => isStalled)) return
+    if (world.agenda.now - faultAt < SKIP.afterFaultMs || hosts.some(({ isStalled }) => isStalled))
+      return
     const idleMs = hosts.map(({ isUp, disk, reading }) => {
       const since = reading - SKIP.overdueMs
       return isUp
@@ -337,7 +362,9 @@ export function createSimulation(
     answer: (call) => {
       world.agenda.pass(60_000, () => call.response !== undefined || call.broken)
       if (call.response !== undefined) return call.response
-      throw new Error(call.broken ? 'the node crashed before it answered' : 'no answer within a minute')
+      throw new Error(
+        call.broken ? 'the node crashed before it answered' : 'no answer within a minute'
+      )
     },
     join: fault((node, { via, aheadMs = 0, behindNat = false, ...machine }) => {
       const unreachable = names.filter((name) => world.links.isCut(via, name))
@@ -381,7 +408,8 @@ export function createSimulation(
     }),
     cut: fault((one, other) => cut([one], [other])),
     heal: fault(() => {
-      for (const from of names) for (const to of names) if (world.links.isCut(from, to)) world.heal(from, to)
+      for (const from of names)
+        for (const to of names) if (world.links.isCut(from, to)) world.heal(from, to)
     }),
     lose: (group, share) => {
       for (const node of group) world.links.lose(node, share)
@@ -390,13 +418,16 @@ export function createSimulation(
     lookup: (node, key) => {
       const { membership, peers } = world.host(node).node ?? {}
       const isFound = (other: NodeId): boolean =>
-        world.host(other).role === 'home' && (other === node || peers?.liveness.isDown(other) === false)
+        world.host(other).role === 'home' &&
+        (other === node || peers?.liveness.isDown(other) === false)
       return membership?.ring.list(key) ?? nearestToKey(key, names.filter(isFound), REPLICAS)
     },
     copy: (node, key) => {
       const { gone, disk } = world.host(node)
       if (gone) return { record: EMPTY_RECORD, local: null }
-      return isOrdered(key) ? { record: recordOnDisk(disk.order, key), local: null } : disk.copy(key)
+      return isOrdered(key)
+        ? { record: recordOnDisk(disk.order, key), local: null }
+        : disk.copy(key)
     }
   }
 }
@@ -406,7 +437,10 @@ function optionsOf(given: SimulationOptions, farthestMs: Millis): WorldOptions {
   const { coordinates = typeof latencyMs === 'function' } = given
   const between = typeof latencyMs === 'number' ? {} : { between: latencyMs }
   return worldOptionsOf({
-    node: { ...(coordinates && { coordinatesEveryMs: NODE_DEFAULTS.coordinatesEveryMs }), ...options },
+    node: {
+      ...(coordinates && { coordinatesEveryMs: NODE_DEFAULTS.coordinatesEveryMs }),
+      ...options
+    },
     links: { latency: exactly(farthestMs), ...between, farthest: 1, loss },
     disk: { commits: 'alone', sharedCode: SHARED_CODE_CHARACTERS },
     // The options of a real node (packages/dht/network/src/options.ts), so that a request takes no longer than there.

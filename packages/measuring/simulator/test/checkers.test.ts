@@ -47,7 +47,8 @@ const CAUGHT: readonly [what: string, plant: Build, checker: string][] = [
 for (const [what, plant, checker] of CAUGHT) {
   test(`a node that ${what} is caught by the check "${checker}"`, () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
-      if (violated(seed, plant).includes(checker) && !violatedByGoodNodes(seed).includes(checker)) return
+      if (violated(seed, plant).includes(checker) && !violatedByGoodNodes(seed).includes(checker))
+        return
     }
     assert.fail(`${SEEDS} seeds passed, or failed with a good node too`)
   })

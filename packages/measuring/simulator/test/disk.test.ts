@@ -66,7 +66,11 @@ for (const commits of ['batches', 'torn'] as const) {
       for (const key of ['a', 'b', 'c']) store(key)
       pass(15)
       disk.crash()
-      assert.deepEqual(disk.copy('first').record, storeOf('first').record, 'an acknowledged store survives')
+      assert.deepEqual(
+        disk.copy('first').record,
+        storeOf('first').record,
+        'an acknowledged store survives'
+      )
       left.add([...disk.keys()].slice(1).join(''))
     }
     assert.deepEqual([...left].sort(), commits === 'torn' ? ['', 'a', 'ab', 'abc'] : ['', 'abc'])

@@ -22,7 +22,9 @@ const set = (key: string): ClientRequest => ({
 /** Sends a request for each key at once, each through another of the last nodes. */
 function askAll(simulation: Simulation, requestOf: (key: string) => ClientRequest) {
   const { nodes } = simulation
-  const calls = KEYS.map((key, at) => simulation.ask(nodes.at(-1 - (at % nodes.length))!, requestOf(key)))
+  const calls = KEYS.map((key, at) =>
+    simulation.ask(nodes.at(-1 - (at % nodes.length))!, requestOf(key))
+  )
   return calls.map((call) => simulation.answer(call))
 }
 
@@ -37,14 +39,22 @@ function messagesOf(simulation: Simulation, requestOf: (key: string) => ClientRe
 
 for (const isOpenNetwork of [true, false]) {
   const kind = isOpenNetwork ? 'an open network' : 'a private cluster'
-  const options = { placement: 'xor', probationMs, isOpenNetwork, limitsCopies: isOpenNetwork } as const
+  const options = {
+    placement: 'xor',
+    probationMs,
+    isOpenNetwork,
+    limitsCopies: isOpenNetwork
+  } as const
 
   test(`in ${kind} of 50 young nodes a free key costs few messages, also after more have joined`, (t) => {
     const simulation = createSimulation({ nodes: 50, options, bytes: false })
     for (const joining of [0, 5]) {
-      for (let at = 0; at < joining; at++) simulation.join(`n${simulation.nodes.length}`, { via: 'n0' })
+      for (let at = 0; at < joining; at++)
+        simulation.join(`n${simulation.nodes.length}`, { via: 'n0' })
       simulation.advance(1_100)
-      const [gets, sets] = [get, set].map((of) => messagesOf(simulation, (key) => of(`${joining} ${key}`)))
+      const [gets, sets] = [get, set].map((of) =>
+        messagesOf(simulation, (key) => of(`${joining} ${key}`))
+      )
       t.diagnostic(`${simulation.nodes.length} nodes: ${gets} for a get, ${sets} for a set`)
       assert.ok(gets! <= 16 && sets! <= 20)
     }
@@ -54,7 +64,9 @@ for (const isOpenNetwork of [true, false]) {
     const simulation = createSimulation({ nodes: 3, options, bytes: false })
     askAll(simulation, set)
     for (let at = 3; at < 20; at++) simulation.join(`n${at}`, { via: `n${at - 1}` })
-    const replies = askAll(simulation, get).map((one) => one.ok && one.op === 'get' && one.replies.length)
+    const replies = askAll(simulation, get).map(
+      (one) => one.ok && one.op === 'get' && one.replies.length
+    )
     assert.deepEqual(new Set(replies), new Set([1]))
   })
 
@@ -67,7 +79,9 @@ for (const isOpenNetwork of [true, false]) {
       for (let at = 5; at < 24; at++) simulation.join(`n${at}`, { via: 'n0' })
       if (fault === 'fall silent') for (const old of others) simulation.stall(old, 20_000)
       const newcomers = simulation.nodes.slice(5)
-      const calls = KEYS.map((key, at) => simulation.ask(newcomers[at % newcomers.length]!, get(key)))
+      const calls = KEYS.map((key, at) =>
+        simulation.ask(newcomers[at % newcomers.length]!, get(key))
+      )
       const answers = calls.map((call) => simulation.answer(call))
       assert.deepEqual(
         answers.filter((one) => one.ok && one.op === 'get' && one.replies.length === 0),
@@ -77,7 +91,13 @@ for (const isOpenNetwork of [true, false]) {
 }
 
 test('when a hundred nodes join five in a second, and push the homes out of sight, every get finds its object', () => {
-  const simulation = createSimulation({ nodes: 5, options: OPEN, latencyMs: 40, bytes: false, story: false })
+  const simulation = createSimulation({
+    nodes: 5,
+    options: OPEN,
+    latencyMs: 40,
+    bytes: false,
+    story: false
+  })
   const keyOf = (at: number): string => `a ${at % 40}`
   simulation.advance(1_000)
   for (let at = 0; at < 40; at++) simulation.answer(simulation.ask(`n${at % 5}`, set(keyOf(at))))
@@ -105,7 +125,9 @@ function withStrandedJoiners() {
   const calls = KEYS.map((key, at) => simulation.ask(`m${1 + (at % 3)}`, get(key)))
   const outcomes = (): Set<unknown> => {
     const answers = calls.map((call) => simulation.answer(call))
-    return new Set(answers.map((one) => (one.ok ? one.op === 'get' && one.replies.length : one.failure.code)))
+    return new Set(
+      answers.map((one) => (one.ok ? one.op === 'get' && one.replies.length : one.failure.code))
+    )
   }
   return { simulation, outcomes }
 }

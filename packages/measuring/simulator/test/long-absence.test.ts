@@ -197,7 +197,9 @@ it('two homes that return together catch up at once, although each has to ask th
   for (const node of away) simulation.restart(node)
   simulation.advance(5_000)
   for (const key of KEYS) {
-    const [first, ...others] = simulation.nodes.map((node) => simulation.copy(node, key).record.context)
+    const [first, ...others] = simulation.nodes.map(
+      (node) => simulation.copy(node, key).record.context
+    )
     assert.deepEqual(others, [first, first], key)
   }
 })
@@ -207,7 +209,9 @@ it('the ticks of a node that is cut off keep no deleted object, and lose none th
   const simulation = createSimulation({ nodes: 3, options, story: false })
   const create = (node: string, key: string): void =>
     assert.ok(
-      simulation.answer(simulation.put(node, { key, code: JSON.stringify({ program: 'metronome' }) })).ok
+      simulation.answer(
+        simulation.put(node, { key, code: JSON.stringify({ program: 'metronome' }) })
+      ).ok
     )
   simulation.advance(GRACE_MS)
   for (const key of ['deleted', 'kept']) create('n1', key)

@@ -19,7 +19,11 @@ function withLongTurns(onTurn: (inputs: number) => void): Build {
     const prng = createPrng(`turns of ${init.self}, ${init.boot}`)
     let turn: { readonly at: number; readonly reason: string; inputs: number } | undefined
     node.step = (input, now, wall) => {
-      turn ??= { at: now + 1 + prng.below(LONGEST_TURN_MS), reason: 'the end of the turn', inputs: 0 }
+      turn ??= {
+        at: now + 1 + prng.below(LONGEST_TURN_MS),
+        reason: 'the end of the turn',
+        inputs: 0
+      }
       turn.inputs++
       if (input.type !== 'time.reached') return step(input, now, wall, true)
       onTurn(turn.inputs)

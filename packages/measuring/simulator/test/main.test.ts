@@ -62,7 +62,12 @@ test('one seed prints a summary, and with --trace all events before it', () => {
   const summary = lines.findIndex((line) => /^seed 1: \d nodes/.test(line))
   assert.ok(summary > 1_000, `${summary} events`)
   assert.match(lines.slice(summary).join('\n'), /trace [0-9a-f]{16}[\s\S]*all checks hold$/)
-  assert.deepEqual(readCommand(['--seed', '1'], 2), { what: 'seed', seed: '1', trace: false, fair: false })
+  assert.deepEqual(readCommand(['--seed', '1'], 2), {
+    what: 'seed',
+    seed: '1',
+    trace: false,
+    fair: false
+  })
 })
 
 test('a measurement prints JSON', () => {
@@ -74,8 +79,12 @@ test('a measurement prints JSON', () => {
 })
 
 test('an unknown measurement or setting is refused by name', () => {
-  assert.throws(() => measure('weather', []), { message: /no measurement "weather"; there are cart, churn/ })
-  assert.throws(() => measure('cart', ['sun=1']), { message: /^cart takes runs, shared, not "sun"/ })
+  assert.throws(() => measure('weather', []), {
+    message: /no measurement "weather"; there are cart, churn/
+  })
+  assert.throws(() => measure('cart', ['sun=1']), {
+    message: /^cart takes runs, shared, not "sun"/
+  })
   const { status, errors } = run('--measure', 'cart', 'sun=1')
   assert.equal(status, 2)
   assert.match(errors.join('\n'), /^cart takes [^\n]*$/)

@@ -28,7 +28,9 @@ function filled(count: number, options: Partial<NodeOptions>, build?: Build): Fi
   const value = encodeValue('x'.repeat(100))
   simulation.advance(20_000)
   for (let from = 0; from < count; from += 200) {
-    const calls = keys.slice(from, from + 200).map((key, at) => simulation.put(`n${at % 4}`, { key, value }))
+    const calls = keys
+      .slice(from, from + 200)
+      .map((key, at) => simulation.put(`n${at % 4}`, { key, value }))
     for (const call of calls) assert.ok(simulation.answer(call).ok)
   }
   simulation.advance(5_000)
@@ -68,7 +70,8 @@ function assertFastAndOnce(t: TestContext, what: string, events: Simulation['eve
   let sent = 0
   for (const { node, to, message } of events.filter((event) => event.type === 'sent')) {
     if (message.type === 'read' && message.background) reads.add(`${node} ${message.id}`)
-    if (message.type === 'write' || (message.type === 'record' && reads.has(`${to} ${message.id}`))) sent++
+    if (message.type === 'write' || (message.type === 'record' && reads.has(`${to} ${message.id}`)))
+      sent++
   }
   // Each former home begins to drop its copies at a time of its own.
   const drops = Map.groupBy(
@@ -98,7 +101,8 @@ for (const [where, options] of Object.entries(SETUPS))
     assertFastAndOnce(t, 'a leave', settle(cluster, OLD, leave))
     const die = (): void => {
       simulation.crash('n3', { forGood: true })
-      if (options.placement === 'ring') simulation.question('n0', { type: 'membership.leave', member: 'n3' })
+      if (options.placement === 'ring')
+        simulation.question('n0', { type: 'membership.leave', member: 'n3' })
     }
     assertFastAndOnce(t, 'a death', settle(cluster, OLD.slice(0, 3), die))
   })
@@ -110,7 +114,11 @@ for (const [where, options] of Object.entries(SETUPS))
     const disturb = (victim: NodeId): void => {
       const before = simulation.keys(NEWCOMER).length
       simulation.lose([NEWCOMER], 0.002)
-      for (let ms = 0; ms < 20_000 && Math.abs(simulation.keys(NEWCOMER).length - before) < 500; ms += 20)
+      for (
+        let ms = 0;
+        ms < 20_000 && Math.abs(simulation.keys(NEWCOMER).length - before) < 500;
+        ms += 20
+      )
         simulation.advance(20)
       simulation.crash(victim)
       simulation.advance(1_000)

@@ -38,7 +38,8 @@ describe('simulator: NAT', () => {
     simulation.answer(simulation.put('n1', { key: 'k', value: encodeValue('v') }))
     simulation.advance(60_000)
     const received = simulation.events.filter(
-      (event) => event.type === 'received' && [event.node, event.from].every((node) => node !== 'n0')
+      (event) =>
+        event.type === 'received' && [event.node, event.from].every((node) => node !== 'n0')
     )
     assert.deepEqual(received, [])
   })
@@ -92,7 +93,9 @@ describe('simulator: relays', () => {
       const leaving = faults.flatMap((step) =>
         step.do === 'die' || step.do === 'leave' || step.do === 'remove' ? [step.node] : []
       )
-      const relays = nodes.slice(0, founders).filter((node) => ![...behindNat, ...leaving].includes(node))
+      const relays = nodes
+        .slice(0, founders)
+        .filter((node) => ![...behindNat, ...leaving].includes(node))
       assert.ok(behindNat.length === 0 || relays.length > 0, `seed ${seed}`)
       return behindNat.length / nodes.length
     })

@@ -38,7 +38,8 @@ class OpenWorld {
       node.step = (input, now, wall) =>
         this.lies
           .get(init.self)?.(input)
-          ?.map(([to, message]): Effect => ({ type: 'message.send', to, message })) ?? step(input, now, wall)
+          ?.map(([to, message]): Effect => ({ type: 'message.send', to, message })) ??
+        step(input, now, wall)
       return node
     })
     this.simulation.advance(30_000)
@@ -47,9 +48,13 @@ class OpenWorld {
   /** Stores an object. Returns the nodes with a copy, and the others. */
   put(key: Key, guard: { code?: string } = {}, through = 'n0') {
     const { simulation } = this
-    assert.ok(simulation.answer(simulation.put(through, { key, value: encodeValue(GENUINE), ...guard })).ok)
+    assert.ok(
+      simulation.answer(simulation.put(through, { key, value: encodeValue(GENUINE), ...guard })).ok
+    )
     simulation.advance(key === GROUP_KEY ? 10_000 : 100)
-    const homes = simulation.nodes.filter((node) => simulation.copy(node, key).record.siblings.length > 0)
+    const homes = simulation.nodes.filter(
+      (node) => simulation.copy(node, key).record.siblings.length > 0
+    )
     return { homes, others: simulation.nodes.filter((node) => !homes.includes(node)) }
   }
 
@@ -130,7 +135,12 @@ export const OPEN_WORLDS: Readonly<Record<string, () => void>> = {
     const world = new OpenWorld(4)
     const { homes, others } = world.put(KEY, { code: GUARD })
     world.simulation.advance(TRANSITION_MS)
-    world.insist(others[0]!, homes, { type: 'write', id: 1, key: KEY, record: world.forgery(homes[0]!) })
+    world.insist(others[0]!, homes, {
+      type: 'write',
+      id: 1,
+      key: KEY,
+      record: world.forgery(homes[0]!)
+    })
     assert.deepEqual(world.get(homes[0]!, KEY), [GENUINE])
   },
 
@@ -144,7 +154,8 @@ export const OPEN_WORLDS: Readonly<Record<string, () => void>> = {
       const record = { context: { [dot.actor]: dot.counter }, siblings: [rival] }
       world.insist(homes[0]!, homes.slice(1), { type: 'write', id: 1, key: KEY, record })
       // The last response stands for the object.
-      for (const node of [...homes, ...others]) assert.deepEqual(world.get(node, KEY), [FORGED, GENUINE])
+      for (const node of [...homes, ...others])
+        assert.deepEqual(world.get(node, KEY), [FORGED, GENUINE])
     }
   },
 
@@ -172,7 +183,9 @@ export const OPEN_WORLDS: Readonly<Record<string, () => void>> = {
     const { simulation } = world
     const { homes, others } = world.put(GROUP_KEY)
     const [sent] = simulation.events
-      .flatMap((event) => (event.type === 'sent' && event.message.type === 'ordered' ? event.message : []))
+      .flatMap((event) =>
+        event.type === 'sent' && event.message.type === 'ordered' ? event.message : []
+      )
       .slice(-1)
     const messages = [{ type: 'find', group: 0, epoch: 7, creates: false }] as const
     const [body] = encodePackets({ ...decodePacket(sent!.body)!, messages })

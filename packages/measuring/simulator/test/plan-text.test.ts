@@ -17,7 +17,8 @@ test('reading the text of a plan gives the same plan', () => {
 })
 
 test('the clients of an ordered plan keep their sessions', () => {
-  const sessions = ({ clients }: ReturnType<typeof readPlan>) => clients.map(({ markEvery }) => markEvery)
+  const sessions = ({ clients }: ReturnType<typeof readPlan>) =>
+    clients.map(({ markEvery }) => markEvery)
   const plans = ['1', '2', '3'].map((seed) => drawOrderedPlan(seed, true))
   assert.ok(plans.flatMap(sessions).some(Boolean))
   for (const plan of plans) assert.deepEqual(sessions(readPlan(planText(plan))), sessions(plan))
@@ -25,7 +26,10 @@ test('the clients of an ordered plan keep their sessions', () => {
 
 test('a plan that was read runs like the one that was drawn', () => {
   const plan = drawPlan('4')
-  assert.equal(hashOf(runPlan(readPlan(planText(plan))).trace.events), hashOf(runPlan(plan).trace.events))
+  assert.equal(
+    hashOf(runPlan(readPlan(planText(plan))).trace.events),
+    hashOf(runPlan(plan).trace.events)
+  )
 })
 
 test('comments and empty lines are ignored', () => {
@@ -36,7 +40,13 @@ test('comments and empty lines are ignored', () => {
 
 test('the error names the line that cannot be read', () => {
   const text = planText(drawPlan('1'))
-  assert.throws(() => readPlan(`${text}weather fine\n`), /line \d+, "weather fine": "weather" begins no line/)
+  assert.throws(
+    () => readPlan(`${text}weather fine\n`),
+    /line \d+, "weather fine": "weather" begins no line/
+  )
   assert.throws(() => readPlan('seed 1\nnodes n0\n'), /does not say: node, links/)
-  assert.throws(() => readPlan('nodes n0 n1\nbehind-nat n1,n0\n'), /line 2, .*the nodes are n0 n1, not n1,n0/)
+  assert.throws(
+    () => readPlan('nodes n0 n1\nbehind-nat n1,n0\n'),
+    /line 2, .*the nodes are n0 n1, not n1,n0/
+  )
 })

@@ -1,7 +1,13 @@
 // Faulty nodes. Each wraps a good node, and changes its inputs or outputs in one way. checkers.test.ts makes sure that a checker notices.
 
 import { type Effect, type Input, Node } from '@halley/cores'
-import { type Deadline, EMPTY_RECORD, encodeValue, type Message, type ObjectRecord } from '@halley/model'
+import {
+  type Deadline,
+  EMPTY_RECORD,
+  encodeValue,
+  type Message,
+  type ObjectRecord
+} from '@halley/model'
 import type { Build } from '../src/world/host.ts'
 
 type Bend = (inner: Node, input: Input, now: number) => Effect[]
@@ -23,7 +29,9 @@ function bent(bend: (actor: string) => Bend): Build {
 
 /** A node whose effects are changed. */
 function effects(change: (effect: Effect) => Effect[]): Build {
-  return bent(() => (inner, input, now) => inner.step(input, now).flatMap((effect) => change(effect)))
+  return bent(
+    () => (inner, input, now) => inner.step(input, now).flatMap((effect) => change(effect))
+  )
 }
 
 /** Acknowledges a copy when it arrives, before it is durable. */
@@ -36,7 +44,8 @@ export const acknowledgesEarly: Build = bent(() => (inner, input, now) => {
 
 /** Acknowledges a copy and does not store it. */
 export const pretendsToStore: Build = bent(() => (inner, input, now) => {
-  if (input.type !== 'message.received' || input.message.type !== 'write') return inner.step(input, now)
+  if (input.type !== 'message.received' || input.message.type !== 'write')
+    return inner.step(input, now)
   const message: Message = { type: 'stored', id: input.message.id }
   return [{ type: 'message.send', to: input.from, message }]
 })
@@ -63,9 +72,14 @@ export const ignoresContexts: Build = bent(() => (inner, input, now) => {
 
 /** Refuses to coordinate requests of other nodes. */
 export const turnsAway: Build = bent(() => (inner, input, now) => {
-  if (input.type !== 'message.received' || input.message.type !== 'request') return inner.step(input, now)
+  if (input.type !== 'message.received' || input.message.type !== 'request')
+    return inner.step(input, now)
   const failure = { code: 'TIMEOUT', message: 'planted' }
-  const message: Message = { type: 'response', id: input.message.id, response: { ok: false, failure } }
+  const message: Message = {
+    type: 'response',
+    id: input.message.id,
+    response: { ok: false, failure }
+  }
   return [{ type: 'message.send', to: input.from, message }]
 })
 
@@ -73,7 +87,10 @@ export const turnsAway: Build = bent(() => (inner, input, now) => {
 export const invents: Build = effects((effect) => {
   if (effect.type !== 'storage.store' || effect.store.record === undefined) return [effect]
   const { record } = effect.store
-  const siblings = record.siblings.map((sibling) => ({ ...sibling, state: encodeValue('invented') }))
+  const siblings = record.siblings.map((sibling) => ({
+    ...sibling,
+    state: encodeValue('invented')
+  }))
   return [{ ...effect, store: { ...effect.store, record: { ...record, siblings } } }]
 })
 
@@ -82,7 +99,9 @@ export const answersTwice: Build = effects((effect) =>
 )
 
 export const neverAnswersGets: Build = effects((effect) =>
-  effect.type === 'client.respond' && effect.response.ok && effect.response.op === 'get' ? [] : [effect]
+  effect.type === 'client.respond' && effect.response.ok && effect.response.op === 'get'
+    ? []
+    : [effect]
 )
 
 /** Forgets its own last event when it reads its disk, and so uses the dot again. */

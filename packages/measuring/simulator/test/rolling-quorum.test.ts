@@ -43,5 +43,8 @@ for (const [placement, from, to] of [
     }
     simulation.advance(120_000)
     for (const key of PLAIN)
-      assert.equal(simulation.nodes.filter((node) => simulation.keys(node).includes(key)).length, to.n)
+      assert.equal(
+        simulation.nodes.filter((node) => simulation.keys(node).includes(key)).length,
+        to.n
+      )
   })

@@ -11,7 +11,9 @@ function recordOf(counter: number, bytes: number): ObjectRecord {
   const state = encodeValue('x'.repeat(bytes))
   return {
     context: { writer: counter },
-    siblings: [{ dot: { actor: 'writer', counter }, kind: 'value', state, writtenAt: 0, born: 'writer:1' }]
+    siblings: [
+      { dot: { actor: 'writer', counter }, kind: 'value', state, writtenAt: 0, born: 'writer:1' }
+    ]
   }
 }
 

@@ -61,7 +61,9 @@ test('watchers see a write with the notice of its coordinator, and read nothing'
   assert.equal(Math.round(simulation.now - since), 31)
   const reads = simulation.events
     .slice(from)
-    .filter((event) => event.type === 'sent' && event.message.type === 'read' && event.node !== 'n0')
+    .filter(
+      (event) => event.type === 'sent' && event.message.type === 'read' && event.node !== 'n0'
+    )
   assert.deepEqual(reads, [])
 })
 

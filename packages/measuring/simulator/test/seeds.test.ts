@@ -6,7 +6,10 @@ import { failure, report } from '../src/cli/report.ts'
 import { runSeed } from '../src/run/run.ts'
 
 for (let seed = 1; seed <= 6; seed++)
-  test(forReleaseIf(seed > 2, `all checks hold in a world without faults, with seed ${seed}`), () => {
-    const result = runSeed(String(seed), { fair: true })
-    assert.equal(result.violations.length, 0, failure(report(result), true))
-  })
+  test(
+    forReleaseIf(seed > 2, `all checks hold in a world without faults, with seed ${seed}`),
+    () => {
+      const result = runSeed(String(seed), { fair: true })
+      assert.equal(result.violations.length, 0, failure(report(result), true))
+    }
+  )

@@ -26,7 +26,11 @@ const DELETIONS: Record<string, [nodes: number, Partial<NodeOptions>, Absence]> 
     {},
     (simulation) => ['n0', 'n1', 'n2'].flatMap((node) => replace(simulation, [node])).slice(0, 1)
   ],
-  'is one of two homes': [3, { quorum: { n: 2, r: 1, w: 2 } }, (simulation) => replace(simulation, ['n0'])],
+  'is one of two homes': [
+    3,
+    { quorum: { n: 2, r: 1, w: 2 } },
+    (simulation) => replace(simulation, ['n0'])
+  ],
   'was replaced while it ran without a network': [
     3,
     {},
@@ -94,7 +98,9 @@ it('the timer of a deleted object does not run when the node returns', () => {
     records.map(({ context }) => context)
   )
   assert.deepEqual(
-    simulation.nodes.flatMap((node) => simulation.keys(node).filter((key) => ticking.includes(key))),
+    simulation.nodes.flatMap((node) =>
+      simulation.keys(node).filter((key) => ticking.includes(key))
+    ),
     []
   )
 })
@@ -205,7 +211,11 @@ it('an object with a smaller N stays if both its homes were away', () => {
   assertIntact(simulation)
 })
 
-function filled(nodes: number, options: Partial<NodeOptions>, quorum?: NodeOptions['quorum']): Simulation {
+function filled(
+  nodes: number,
+  options: Partial<NodeOptions>,
+  quorum?: NodeOptions['quorum']
+): Simulation {
   const simulation = createSimulation({
     nodes,
     options: { graceMs: GRACE_MS, reclaimEveryMs: 30_000, partitions: 16, ...options },

@@ -9,7 +9,8 @@ import { invents } from './plants.ts'
 
 const ALWAYS = (): boolean => true
 
-const steps = ({ clients }: Plan): number => clients.reduce((sum, client) => sum + client.steps.length, 0)
+const steps = ({ clients }: Plan): number =>
+  clients.reduce((sum, client) => sum + client.steps.length, 0)
 
 test('one put is left of a plan that fails because of one put', () => {
   const isBad = (plan: Plan): boolean =>

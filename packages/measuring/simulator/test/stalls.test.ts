@@ -2,7 +2,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeValue, encodeValue, type Key, type NodeId, orderedKey } from '@halley/model'
-import { type Call, createSimulation, type Program, type SimulationOptions, sourceOf } from '../src/index.ts'
+import {
+  type Call,
+  createSimulation,
+  type Program,
+  type SimulationOptions,
+  sourceOf
+} from '../src/index.ts'
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'].flatMap((key) => [key, orderedKey(key)])
 
@@ -14,18 +20,25 @@ function start({ nodes = 3, options }: SimulationOptions = {}) {
   })
   const create = (key: Key, program: Program): void => {
     const code = sourceOf(program)
-    assert.ok(simulation.answer(simulation.put('n0', { key, code, value: encodeValue({ items: [] }) })).ok)
+    assert.ok(
+      simulation.answer(simulation.put('n0', { key, code, value: encodeValue({ items: [] }) })).ok
+    )
   }
   simulation.advance(3_000)
   for (const key of KEYS) create(key, 'set')
   simulation.advance(8_000)
   const addToAll = (node: NodeId, item: string): Call[] =>
-    KEYS.map((key) => simulation.put(node, { key, update: true, value: encodeValue({ items: [item] }) }))
+    KEYS.map((key) =>
+      simulation.put(node, { key, update: true, value: encodeValue({ items: [item] }) })
+    )
   /** The node that serves each call. All have to succeed within `ms`. */
   const serversOf = (calls: readonly Call[], ms = 1_000): NodeId[] => {
     simulation.advance(ms)
     return calls.map(({ response }, at) => {
-      assert.ok(response?.ok && 'coordinator' in response, `${KEYS[at]}: ${JSON.stringify(response)}`)
+      assert.ok(
+        response?.ok && 'coordinator' in response,
+        `${KEYS[at]}: ${JSON.stringify(response)}`
+      )
       return response.coordinator
     })
   }
@@ -54,14 +67,20 @@ for (const part of ['disk', 'sandbox'] as const) {
       assert.ok(!serversOf(addToAll(node, 'during')).includes(sick))
       assert.ok(!serversOf(KEYS.map((key) => simulation.get(node, { key }))).includes(sick))
     }
-    assert.equal(simulation.cores(sick)?.counts.leaderships, leaderships, 'no group is handed back early')
+    assert.equal(
+      simulation.cores(sick)?.counts.leaderships,
+      leaderships,
+      'no group is handed back early'
+    )
     simulation.machine(sick).hangs[part].end()
     simulation.advance(15_000)
     assert.deepEqual(serversOf(addToAll(healthy, 'after')), usual)
     for (const key of KEYS) {
       const response = simulation.answer(simulation.get(sick, { key }))
       assert.ok(response.ok && response.op === 'get')
-      const state = JSON.stringify(response.replies.map(({ value }) => decodeValue(value, 'the state')))
+      const state = JSON.stringify(
+        response.replies.map(({ value }) => decodeValue(value, 'the state'))
+      )
       assert.match(state, /during/, 'what completes late replaces nothing')
     }
   })

@@ -10,13 +10,21 @@ const KEY = 'ticking'
 const GRACE_MS = 60_000
 const SWEEP_MS = 10_000
 
-const TICKS: Readonly<Record<string, Program>> = { 'change nothing': 'sentry', 'always fail': 'broken' }
+const TICKS: Readonly<Record<string, Program>> = {
+  'change nothing': 'sentry',
+  'always fail': 'broken'
+}
 
 for (const [what, program] of Object.entries(TICKS))
   test(`a stand-in drops its old copy of an object whose ticks ${what}`, () => {
     const simulation = createSimulation({
       nodes: 4,
-      options: { placement: 'ring', graceMs: GRACE_MS, sweepEveryMs: SWEEP_MS, timerEveryMs: 2_000 },
+      options: {
+        placement: 'ring',
+        graceMs: GRACE_MS,
+        sweepEveryMs: SWEEP_MS,
+        timerEveryMs: 2_000
+      },
       story: false
     })
     const holders = () => simulation.nodes.filter((node) => simulation.keys(node).includes(KEY))

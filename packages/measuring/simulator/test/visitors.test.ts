@@ -2,7 +2,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { membersOn, NODE_DEFAULTS, Node } from '@halley/cores'
-import { type ClientRequest, type ClientResponse, decodeValue, encodeValue, orderedKey } from '@halley/model'
+import {
+  type ClientRequest,
+  type ClientResponse,
+  decodeValue,
+  encodeValue,
+  orderedKey
+} from '@halley/model'
 import { forReleaseIf } from '../../../../test/support/release.ts'
 import { largeWorld } from '../src/measure/large-world.ts'
 import type { Build } from '../src/world/host.ts'
@@ -62,7 +68,8 @@ function network(seed: string, build?: Build) {
   const stable = [large.grow(), large.grow(), large.grow()]
   pass(2_000)
   write(ALL, stable)
-  const holds = (node: string) => world.host(node).disk.state.keys + membersOn(world.host(node).disk.order)
+  const holds = (node: string) =>
+    world.host(node).disk.state.keys + membersOn(world.host(node).disk.order)
   const grow = (count: number) => Array.from({ length: count }, () => large.grow())
   return { world, prng, stable, problems, pass, write, read, holds, grow }
 }
@@ -111,9 +118,12 @@ for (const [name, plan] of Object.entries({
   'crash in an established network': ESTABLISHED_CRASH
 }))
   for (let seed = 1; seed <= SEEDS; seed++)
-    test(forReleaseIf(seed > 2, `nothing is lost with visitors that ${name}, with seed ${seed}`), () => {
-      assert.deepEqual(visit(`${seed}`, plan), [])
-    })
+    test(
+      forReleaseIf(seed > 2, `nothing is lost with visitors that ${name}, with seed ${seed}`),
+      () => {
+        assert.deepEqual(visit(`${seed}`, plan), [])
+      }
+    )
 
 /** A node whose standing is changed. */
 const planted =
@@ -141,7 +151,12 @@ for (const [fault, build, plan, symptom] of [
     /get plain.*(not found|READ_QUORUM_UNMET)/
   ],
   ['moves its groups to new homes', planted({ hasProved: () => true }), YOUNG_CRASH, /NO_MAJORITY/],
-  ['lets newcomers store at once', planted({ isEstablished: false }), ESTABLISHED_CRASH, /get plain/],
+  [
+    'lets newcomers store at once',
+    planted({ isEstablished: false }),
+    ESTABLISHED_CRASH,
+    /get plain/
+  ],
   [
     'believes new homes that know nothing',
     planted({ isNew: () => false, hasProved: () => false }),
@@ -249,7 +264,12 @@ test('the copies of a young node that falls silent are restored within seconds',
     // Old copies would hide the loss, so the keys are new.
     const keys = PLAIN.map((key) => `new ${key}`)
     for (const key of keys)
-      world.ask(silent, 'client', { op: 'put', key, value: encodeValue(1) }, { answered() {}, broken() {} })
+      world.ask(
+        silent,
+        'client',
+        { op: 'put', key, value: encodeValue(1) },
+        { answered() {}, broken() {} }
+      )
     pass(5_000)
     world.host(silent).stall(60_000)
     pass(7_000)
@@ -263,7 +283,8 @@ test('the copies of a young node that falls silent are restored within seconds',
 
 test('an object that is deleted while old copies are kept does not return with them', () => {
   // Until the crashed homes are given up, no node can say that their keys are free.
-  const impatient: Build = (init) => new Node({ ...init, options: { ...init.options, outageMs: 60_000 } })
+  const impatient: Build = (init) =>
+    new Node({ ...init, options: { ...init.options, outageMs: 60_000 } })
   const { world, stable, pass, grow } = network('deleted', impatient)
   const visitors = grow(12)
   pass(30_000)
@@ -288,7 +309,10 @@ test('an object that is deleted while old copies are kept does not return with t
 
 test('every object is found while the network grows tenfold, and as the probation ends [release]', () => {
   const { world, stable, problems, pass, write, read, grow } = network('growth', (init) => {
-    return new Node({ ...init, options: { ...init.options, probationMs: 100_000, standInAfterMs: 50_000 } })
+    return new Node({
+      ...init,
+      options: { ...init.options, probationMs: 100_000, standInAfterMs: 50_000 }
+    })
   })
   const keys = Array.from({ length: 90 }, (_, at) => `grown ${at}`)
   grow(12)

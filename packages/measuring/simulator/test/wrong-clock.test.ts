@@ -16,10 +16,14 @@ const HOME = 'n4'
 function versionsBeforeReads(plan: Plan): (readonly string[])[] {
   const { trace, violations } = runPlan(plan)
   assert.deepEqual(violations, [])
-  const firstRead = trace.events.findIndex((event) => event.type === 'phase' && event.name === 'reading')
+  const firstRead = trace.events.findIndex(
+    (event) => event.type === 'phase' && event.name === 'reading'
+  )
   const records = trace.events
     .slice(0, firstRead)
-    .flatMap((event) => (event.type === 'stored' && event.node === HOME ? (event.record ?? []) : []))
+    .flatMap((event) =>
+      event.type === 'stored' && event.node === HOME ? (event.record ?? []) : []
+    )
   return records.at(-1)!.siblings.map(({ state }) => tagsIn(state))
 }
 

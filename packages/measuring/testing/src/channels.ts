@@ -42,7 +42,8 @@ export class TestChannels {
         const waitMs = this.#connects(self, peer) ? 2 * this.#latencyMs(self, peer) : DIAL_MS
         await this.#time.waitInBackground(() => false, this.#simulation.now + waitMs)
         const listener = this.#listeners.get(peer)
-        if (listener === undefined || !this.#connects(self, peer)) throw new Error(`${peer} does not answer`)
+        if (listener === undefined || !this.#connects(self, peer))
+          throw new Error(`${peer} does not answer`)
         const [near, far] = this.#pair(self, peer)
         listener.onChannel(far)
         return near

@@ -36,7 +36,10 @@ export function simulatedParts({ id, simulation, time, quorum, limits, trust }: 
   const listsAll = (): boolean => mayExport(trust, id) || simulation.nodes.length <= quorum.n
   /** The object that the copies at these nodes merge into, unless it is deleted or has expired. */
   const liveAt = (nodes: readonly string[], key: string) => {
-    const record = nodes.reduce((all, node) => merge(all, simulation.copy(node, key).record), EMPTY_RECORD)
+    const record = nodes.reduce(
+      (all, node) => merge(all, simulation.copy(node, key).record),
+      EMPTY_RECORD
+    )
     const versions = liveSiblings(record, wall())
     if (versions.length === 0) return []
     const codeHashes = versions.map(({ code }) => code?.hash ?? '')
@@ -45,15 +48,20 @@ export function simulatedParts({ id, simulation, time, quorum, limits, trust }: 
   return {
     self: id,
     isPrivate: trust.isPrivate,
-    ...(!trust.isPrivate && { open: { limits, exporters: trust.exporters, queriers: trust.queriers } }),
+    ...(!trust.isPrivate && {
+      open: { limits, exporters: trust.exporters, queriers: trust.queriers }
+    }),
     cache: {
       read: (name) => cached.get(name),
-      write: async (name, text) => void (text === null ? cached.delete(name) : cached.set(name, text))
+      write: async (name, text) =>
+        void (text === null ? cached.delete(name) : cached.set(name, text))
     },
     scanPlain: async (prefix) => {
       const nodes = listsAll() ? simulation.nodes : [id]
       const keys = new Set(nodes.flatMap((node) => simulation.keys(node)))
-      const objects = [...keys].filter((key) => key.startsWith(prefix)).flatMap((key) => liveAt(nodes, key))
+      const objects = [...keys]
+        .filter((key) => key.startsWith(prefix))
+        .flatMap((key) => liveAt(nodes, key))
       return { objects, silent: simulation.nodes.filter((node) => !nodes.includes(node)) }
     },
     others: () => {

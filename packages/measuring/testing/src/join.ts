@@ -36,7 +36,15 @@ export interface JoinOptions {
 export const JOIN_MS = 1_000
 
 const OPTION_NAMES: OptionNames<JoinOptions> = {
-  ...{ bootstrap: true, visitor: true, n: true, r: true, w: true, limits: true, storageBytes: true },
+  ...{
+    bootstrap: true,
+    visitor: true,
+    n: true,
+    r: true,
+    w: true,
+    limits: true,
+    storageBytes: true
+  },
   ...{ clockAheadMs: true, delayMs: true, address: true, behindNat: true }
 }
 
@@ -49,11 +57,19 @@ export function newcomerOf(
 ) {
   const fault = unknownOption('join', wanted, OPTION_NAMES)
   if (fault !== undefined) throw new RangeError(fault)
-  const { bootstrap, visitor = false, storageBytes, clockAheadMs = 0, delayMs = 0, address } = wanted
+  const {
+    bootstrap,
+    visitor = false,
+    storageBytes,
+    clockAheadMs = 0,
+    delayMs = 0,
+    address
+  } = wanted
   const via = nodes.find(({ id, isReachable }) =>
     bootstrap === undefined ? isReachable : id === bootstrap.id
   )
-  if (via === undefined) throw new RangeError('the network has no node through which this one could join')
+  if (via === undefined)
+    throw new RangeError('the network has no node through which this one could join')
   if (visitor && placement === 'ring') throw new RangeError('a ring has no visitors')
   if (!Number.isSafeInteger(clockAheadMs))
     throw new RangeError(`clockAheadMs is ${clockAheadMs}; whole milliseconds are allowed`)
@@ -65,6 +81,10 @@ export function newcomerOf(
     delayMs: delayMs === 0 ? 0 : checkDuration(delayMs),
     behindNat: wanted.behindNat === true,
     ...defined({ address }),
-    options: { quorum: parseQuorum(wanted, quorum), isVisitor: visitor, ...defined({ storageBytes }) }
+    options: {
+      quorum: parseQuorum(wanted, quorum),
+      isVisitor: visitor,
+      ...defined({ storageBytes })
+    }
   }
 }

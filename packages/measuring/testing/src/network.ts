@@ -186,7 +186,12 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
 export async function assembleNetwork(options: TestNetworkOptions) {
   checkOptions(options)
   const { nodes: count = 5, seed = 'test', placement = 'xor', limits = {} } = options
-  const { latencyMs = 1, coordinates = typeof latencyMs === 'function', behindNat = [], loss = 0 } = options
+  const {
+    latencyMs = 1,
+    coordinates = typeof latencyMs === 'function',
+    behindNat = [],
+    loss = 0
+  } = options
   const { story = true, strict = false, time: begin, webhooks = {} } = options
   if (strict && placement !== 'ring') throw new RangeError("strict needs placement: 'ring'")
   const operators = new Operators(options.operatorKeys ?? [], [])
@@ -223,20 +228,35 @@ export async function assembleNetwork(options: TestNetworkOptions) {
   })
   // A class's source is resolved before the handler is queued, because fetching it may take simulated time, which stops while a handler runs.
   const handle: Handle = (id, invocation, yielded, behind) => {
-    const found = 'chain' in invocation ? invocation : nodeParts.get(id)!.classes.sources.resolve(invocation)
+    const found =
+      'chain' in invocation ? invocation : nodeParts.get(id)!.classes.sources.resolve(invocation)
     if (!(found instanceof Promise)) return time.handle(id, found, yielded, behind)
-    void found.then((late) => ('failure' in late ? yielded(late) : time.handle(id, late, yielded, behind)))
+    void found.then((late) =>
+      'failure' in late ? yielded(late) : time.handle(id, late, yielded, behind)
+    )
   }
   const servers = serversOf(options.servers)
   const outside = Object.entries({ ...webhooks, ...servers })
-  const destinations = Object.fromEntries(outside.map(([name, { classes = ['*'] }]) => [name, classes]))
+  const destinations = Object.fromEntries(
+    outside.map(([name, { classes = ['*'] }]) => [name, classes])
+  )
   const destinationTimeouts = new Map(
-    outside.map(([name, { timeout }]) => [name, timeout === undefined ? undefined : durationMs(timeout)])
+    outside.map(([name, { timeout }]) => [
+      name,
+      timeout === undefined ? undefined : durationMs(timeout)
+    ])
   )
   const destinationUrls = new Map(Object.keys(servers).map((url) => [url, baseOf(new URL(url))]))
   const eventRules = { destinations }
   const { limits: ofObjects, deployedLimits } = defaultHandlers
-  const nodeOptions = { quorum, placement, strict, limits: ofObjects, destinations, destinationTimeouts }
+  const nodeOptions = {
+    quorum,
+    placement,
+    strict,
+    limits: ofObjects,
+    destinations,
+    destinationTimeouts
+  }
   const validators = new Validators(defaultHandlers.sandbox, () => simulation.now)
   const simulation = createSimulation({
     seed,
@@ -321,7 +341,9 @@ export async function assembleNetwork(options: TestNetworkOptions) {
     )
   const close = async (): Promise<void> => {
     time.end()
-    await Promise.all([defaultHandlers, ...ownHandlers.values()].map(({ sandbox }) => sandbox.close()))
+    await Promise.all(
+      [defaultHandlers, ...ownHandlers.values()].map(({ sandbox }) => sandbox.close())
+    )
   }
   const views = (inSpace: (key: string) => string): TestNetwork['ordered'] => ({
     replicas: <State>(key: string) => replicasOf(simulation, inSpace(key)) as TestReplica<State>[],
@@ -343,7 +365,8 @@ export async function assembleNetwork(options: TestNetworkOptions) {
     until: async (condition, timeout = '1h') => {
       const [begun, end] = [simulation.now, simulation.now + durationMs(timeout)]
       while (!(await condition())) {
-        if (simulation.now >= end) throw new Error(`the condition did not hold within ${show(timeout)}`)
+        if (simulation.now >= end)
+          throw new Error(`the condition did not hold within ${show(timeout)}`)
         // The condition may depend on the time itself, so a skip is no longer than the wait so far.
         time.skip(Math.min(end, 2 * simulation.now - begun))
         await time.wait(() => false, Math.min(end, simulation.now + CHECK_MS))
@@ -369,7 +392,16 @@ export async function assembleNetwork(options: TestNetworkOptions) {
 }
 
 const OPTION_NAMES: OptionNames<TestNetworkOptions> = {
-  ...{ nodes: true, seed: true, n: true, r: true, w: true, placement: true, strict: true, latencyMs: true },
+  ...{
+    nodes: true,
+    seed: true,
+    n: true,
+    r: true,
+    w: true,
+    placement: true,
+    strict: true,
+    latencyMs: true
+  },
   ...{ coordinates: true, behindNat: true, time: true, loss: true, cacheLoss: true, story: true },
   ...{ limits: true, operatorKeys: true, webhooks: true, servers: true },
   ...{ secrets: true, open: true, allowExport: true, allowQuery: true },
@@ -394,7 +426,8 @@ function checkOptions(options: TestNetworkOptions): void {
     throw new RangeError('an open network has no secret; give either secrets or open: true')
   for (const name of ['loss', 'cacheLoss'] as const) {
     const share = options[name] ?? 0
-    if (!(share >= 0 && share <= 1)) throw new RangeError(`${name} is ${share}; it must be from 0 to 1`)
+    if (!(share >= 0 && share <= 1))
+      throw new RangeError(`${name} is ${share}; it must be from 0 to 1`)
   }
   // A destination may keep the test's own state beside its options, so only near misses are mistakes.
   for (const [name, destination] of Object.entries({ ...webhooks, ...servers }))
@@ -441,7 +474,9 @@ function known(option: string, name: string, names: readonly string[]): string {
 
 function moment(time: number): number {
   if (Number.isSafeInteger(time) && time >= 0) return time
-  throw new RangeError(`the time is ${time}; whole milliseconds since 1970 are allowed, such as Date.now()`)
+  throw new RangeError(
+    `the time is ${time}; whole milliseconds since 1970 are allowed, such as Date.now()`
+  )
 }
 
 function probability(share: number): number {

@@ -120,7 +120,9 @@ export function testNode(init: TestNodeInit): TestNodeParts {
     const user = caller.proof?.startsWith(UNSIGNED) ? caller.proof.slice(UNSIGNED.length) : signer
     if (user === undefined) return caller
     const ttlMs =
-      request.op === 'put' && request.expiresAt !== undefined ? request.expiresAt - now() : undefined
+      request.op === 'put' && request.expiresAt !== undefined
+        ? request.expiresAt - now()
+        : undefined
     const ttl = request.op === 'put' && request.keeps !== undefined ? ('keep' as const) : ttlMs
     const requestId = caller.attempt?.id ?? `${id} ${signed++}`
     const signing = { user, signer: user, id: requestId, at: now(), ttlMs: ttl }
@@ -138,7 +140,8 @@ export function testNode(init: TestNodeInit): TestNodeParts {
         onWaiting?.()
         await answered(wait, isOver, waitMs)
       }
-      if (call.response === undefined && !call.broken) throw unanswered(id, describe(request), simulation)
+      if (call.response === undefined && !call.broken)
+        throw unanswered(id, describe(request), simulation)
       return call.response ?? stopped(id, describe(request))
     },
     next: async (request, caller, seen, signal) => {
@@ -171,7 +174,9 @@ export function testNode(init: TestNodeInit): TestNodeParts {
     await answered(wait, () => asked.report !== undefined || asked.broken)
     if (asked.report !== undefined) return asked.report
     const what = 'question of an operator'
-    throw asked.broken ? new HalleyError('STOPPING', downBefore(id, what)) : unanswered(id, what, simulation)
+    throw asked.broken
+      ? new HalleyError('STOPPING', downBefore(id, what))
+      : unanswered(id, what, simulation)
   }
 
   const askWith = (wait: Wait) =>
@@ -186,7 +191,8 @@ export function testNode(init: TestNodeInit): TestNodeParts {
     orderedApi({
       clientWith: (mark) => clientOf(mark, undefined, wait),
       survey: async (type, only) =>
-        ((await report(wait, { type, ...(only && { only }) })) as Report<'operator.surveyed'>).groups,
+        ((await report(wait, { type, ...(only && { only }) })) as Report<'operator.surveyed'>)
+          .groups,
       ask: askWith(wait),
       logs,
       importCatalog: (...entry) => time.during(classes.arrivals.importCatalog(...entry)),
@@ -197,7 +203,8 @@ export function testNode(init: TestNodeInit): TestNodeParts {
       standing: { self: id, trust: init.trust },
       groups: () => simulation.groups(id)
     })
-  const inBackground = (mark: (key: Key) => Key): Client => clientOf(mark, undefined, 'waitInBackground')
+  const inBackground = (mark: (key: Key) => Key): Client =>
+    clientOf(mark, undefined, 'waitInBackground')
   const classParts: ClassParts = {
     ...init,
     ...orderedWith('waitInBackground'),
@@ -213,7 +220,9 @@ export function testNode(init: TestNodeInit): TestNodeParts {
     queries: {
       // Time stands still while a function runs, and until the node has acted on its outcome.
       run: (asked) =>
-        new Promise((resolve) => time.handle(id, asked, (outcome) => time.interrupt(() => resolve(outcome)))),
+        new Promise((resolve) =>
+          time.handle(id, asked, (outcome) => time.interrupt(() => resolve(outcome)))
+        ),
       prove: (request, caller) =>
         caller.login && init.trust.isOpenNetwork ? UNTRUSTED_LOGIN : proveQuery(request, caller),
       secret: id
@@ -251,7 +260,8 @@ export function testNode(init: TestNodeInit): TestNodeParts {
         claims === undefined
           ? methodsOf(clientOf(inSpace, name))
           : methodsOf(clientOf(inSpace), { actAs: { user: name, claims } })
-      const acting = claims === undefined ? { proof: UNSIGNED + name } : { actAs: { user: name, claims } }
+      const acting =
+        claims === undefined ? { proof: UNSIGNED + name } : { actAs: { user: name, claims } }
       return {
         ...linted(methodsIn(unmarked)),
         ordered: linted(methodsIn(orderedKey), { isOrdered: true }),
@@ -275,7 +285,8 @@ export function testNode(init: TestNodeInit): TestNodeParts {
       simulation.stop(id, how)
       const machine = simulation.machine(id)
       await answered('wait', () => !machine.isUp)
-      if (machine.isUp) throw new Error(`${id} could not leave: too few nodes are up to take its place`)
+      if (machine.isUp)
+        throw new Error(`${id} could not leave: too few nodes are up to take its place`)
       const left = machine.notHandedOver
       if (!how?.leave || !left) return
       const message = `${id} has stopped, but no other node has taken ${left} of its copies and memberships of groups`

@@ -55,7 +55,9 @@ export class TestProcess {
     })
   }
 
-  readonly counters: Pick<Counters, 'add'> = { add: (...count) => this.#life().counters.add(...count) }
+  readonly counters: Pick<Counters, 'add'> = {
+    add: (...count) => this.#life().counters.add(...count)
+  }
 
   get methods(): Operating & Pick<HalleyNode, 'activity'> {
     const { id, simulation, time } = this.#init
@@ -72,7 +74,9 @@ export class TestProcess {
       leave: async (member) => {
         const leaving = this.#operated().leave(member)
         const late = time.waitInBackground(() => false, simulation.now + LEAVING_MS)
-        const isLate = await time.during(Promise.race([leaving.then(() => false), late.then(() => true)]))
+        const isLate = await time.during(
+          Promise.race([leaving.then(() => false), late.then(() => true)])
+        )
         if (isLate) throw new Error(`${member ?? id} has not left the ring within an hour`)
       }
     }
@@ -80,7 +84,8 @@ export class TestProcess {
 
   get departed(): Promise<void> {
     const { id, simulation, time } = this.#init
-    const hasLeft = () => simulation.machine(id).left || simulation.cores(id)?.membership?.leaving === 'gone'
+    const hasLeft = () =>
+      simulation.machine(id).left || simulation.cores(id)?.membership?.leaving === 'gone'
     this.#departed ??= hasLeft() ? Promise.resolve() : time.waitInBackground(hasLeft)
     return this.#departed
   }
@@ -134,7 +139,10 @@ export class TestProcess {
     current.operated = operating({
       ...{ settings, node, network, classes, health, requests, startedAt },
       counters: {
-        all: () => Object.fromEntries(Object.entries(counters.all()).filter(([name]) => OF_CLIENT.test(name)))
+        all: () =>
+          Object.fromEntries(
+            Object.entries(counters.all()).filter(([name]) => OF_CLIENT.test(name))
+          )
       },
       audience: { names: [] },
       deployedLimits: () => (trust.isPrivate ? settings.deployedLimits : undefined),
@@ -171,7 +179,10 @@ function clockOf({ id, simulation, time }: SimulatedNode, runs: () => boolean): 
   }
 }
 
-function requestsOf({ id, simulation, time }: SimulatedNode, runs: () => boolean): OperatorRequests {
+function requestsOf(
+  { id, simulation, time }: SimulatedNode,
+  runs: () => boolean
+): OperatorRequests {
   const requests: OperatorRequests = new OperatorRequests(async (input) => {
     if (!runs()) return requests.stop()
     const request = input as Parameters<Simulation['question']>[1] & { readonly id: number }

@@ -49,7 +49,11 @@ function versionOf({ dot, kind, state, code, timers, expiresAt }: Sibling): Test
   if (kind === 'tombstone') return { version: showDot(dot) }
   return {
     version: showDot(dot),
-    state: decodeValue(plainStateOf({ state, ...defined({ code }) }), 'the state', PLAIN_VALUE_BYTES),
+    state: decodeValue(
+      plainStateOf({ state, ...defined({ code }) }),
+      'the state',
+      PLAIN_VALUE_BYTES
+    ),
     ...defined({ codeHash: code?.hash, timers, expiresAt })
   }
 }

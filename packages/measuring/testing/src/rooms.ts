@@ -7,7 +7,11 @@ import type { Time } from './time.ts'
 /** For each handle, its latest connection. */
 const connections = new WeakMap<object, () => RoomConnection | undefined>()
 
-export function testRooms(classes: Classes, simulation: Simulation, time: Time): HalleyNode['room'] {
+export function testRooms(
+  classes: Classes,
+  simulation: Simulation,
+  time: Time
+): HalleyNode['room'] {
   return (name, id, options = {}) => {
     let latest: RoomConnection | undefined
     const host: Parameters<typeof roomOf>[0] = {

@@ -44,7 +44,8 @@ export function storedMethods(parts: Parts): StoredMethods {
     repair: (key) =>
       checkedAsync(async () => {
         const only = defined({ key: key === undefined ? undefined : parseKey(key) })
-        return ((await report({ type: 'operator.repair', ...only })) as Report<'operator.repaired'>).report
+        return ((await report({ type: 'operator.repair', ...only })) as Report<'operator.repaired'>)
+          .report
       }),
     export: (next) =>
       checkedAsync(async () => {
@@ -80,5 +81,9 @@ function keysAt({ id, simulation }: SimulatedNode, options: KeysOptions): KeysPa
     .sort(compareKeys)
     .flatMap((key) => listed(key, simulation.copy(id, key).record, simulation.clock(id)) ?? [])
   const keys = found.slice(0, limit)
-  return { keys, unread: [], ...defined({ next: found.length > limit ? keys.at(-1)?.key : undefined }) }
+  return {
+    keys,
+    unread: [],
+    ...defined({ next: found.length > limit ? keys.at(-1)?.key : undefined })
+  }
 }

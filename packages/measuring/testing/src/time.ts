@@ -77,7 +77,9 @@ export class Time {
 
   /** Like `wait`, for a node's own work, which proceeds only while the test waits for something. */
   waitInBackground(isOver: () => boolean, until = Number.POSITIVE_INFINITY): Promise<void> {
-    return new Promise((resolve) => this.#waiting.push({ isOver, until, resolve, isBackground: true }))
+    return new Promise((resolve) =>
+      this.#waiting.push({ isOver, until, resolve, isBackground: true })
+    )
   }
 
   /**
@@ -142,7 +144,9 @@ export class Time {
       if (this.#release(simulation.now) || this.#tasks.length > 0) continue
       await this.#runHandlers()
       this.skip(
-        Math.min(...this.#waiting.map(({ until, isBackground }) => (isBackground ? Infinity : until)))
+        Math.min(
+          ...this.#waiting.map(({ until, isBackground }) => (isBackground ? Infinity : until))
+        )
       )
       const until = Math.min(
         simulation.now + (this.maySkip() ? SETTLED_MS : STEP_MS),
@@ -150,7 +154,9 @@ export class Time {
       )
       simulation.advance(
         Math.max(0, until - simulation.now),
-        () => this.#invoked.length + this.#tasks.length > 0 || this.#waiting.some(({ isOver }) => isOver())
+        () =>
+          this.#invoked.length + this.#tasks.length > 0 ||
+          this.#waiting.some(({ isOver }) => isOver())
       )
     }
     this.#isAdvancing = false

@@ -56,7 +56,8 @@ export function testTopics(
   }
   const api: JoinableTopics = {
     async join(topic, options) {
-      if (!simulation.machine(id).isUp) throw new HalleyError('STOPPING', `${id} is down, and joins no topic`)
+      if (!simulation.machine(id).isUp)
+        throw new HalleyError('STOPPING', `${id} is down, and joins no topic`)
       return during((topics) => topics.join(topic, options))
     },
     announce: (topic) => during((topics) => topics.announce(topic)),

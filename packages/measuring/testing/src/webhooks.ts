@@ -67,7 +67,8 @@ export async function receive(destination: TestDestination, webhook: Webhook): P
     const response = await destination.receive({ id, from, method, path, ...content })
     const { status = 200, body: value, retryAfter } = response ?? {}
     const head = { status, retryAfterMs: retryAfter === undefined ? undefined : retryAfter * 1_000 }
-    const encoded = value === undefined ? undefined : encodeValue(value, 'the body', Number.POSITIVE_INFINITY)
+    const encoded =
+      value === undefined ? undefined : encodeValue(value, 'the body', Number.POSITIVE_INFINITY)
     return (encoded?.length ?? 0) > SEND_BYTES
       ? { ...head, missingBody: 'too-large' }
       : { ...head, body: encoded }
@@ -96,11 +97,19 @@ export async function respond(
   const checked = urlOf(new URL(base), path, 'a request')
   if (typeof checked === 'string') return report({ problem: checked, isFinal: true })
   try {
-    const headers = { 'idempotency-key': id, ...Object.fromEntries(given), ...signed(destination, id, body) }
+    const headers = {
+      'idempotency-key': id,
+      ...Object.fromEntries(given),
+      ...signed(destination, id, body)
+    }
     const request = new Request(url, { method, headers, body: body?.slice() ?? null, signal })
     const response = await destination.fetch(request)
     report({
-      head: { status: response.status, statusText: response.statusText, headers: [...response.headers] }
+      head: {
+        status: response.status,
+        statusText: response.statusText,
+        headers: [...response.headers]
+      }
     })
     let bytes = 0
     for await (const chunk of response.body ?? []) {
@@ -116,7 +125,11 @@ export async function respond(
 }
 
 /** The headers of Standard Webhooks. The time is the real one, because the server compares it with its own clock. */
-function signed({ secret }: TestServer, id: string, body: Uint8Array | undefined): Record<string, string> {
+function signed(
+  { secret }: TestServer,
+  id: string,
+  body: Uint8Array | undefined
+): Record<string, string> {
   if (secret === undefined) return {}
   // The console loads this file in a browser, so it can import no HMAC from Node.
   const { createHmac } = process.getBuiltinModule('node:crypto')
@@ -126,7 +139,11 @@ function signed({ secret }: TestServer, id: string, body: Uint8Array | undefined
     .update(`${id}.${timestamp}.`)
     .update(body ?? '')
     .digest('base64')
-  return { 'webhook-id': id, 'webhook-timestamp': timestamp, 'webhook-signature': `v1,${signature}` }
+  return {
+    'webhook-id': id,
+    'webhook-timestamp': timestamp,
+    'webhook-signature': `v1,${signature}`
+  }
 }
 
 function parsed(body: Uint8Array, contentType: string): unknown {

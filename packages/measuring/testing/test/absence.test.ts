@@ -29,14 +29,19 @@ async function stored(nodes: number, open = true): Promise<TestNetwork> {
 }
 
 async function assertAnswersAll(node: TestNode): Promise<void> {
-  assert.deepEqual([await answers(node, KEYS), await answers(node, FREE)], [['found'], ['not found']])
+  assert.deepEqual(
+    [await answers(node, KEYS), await answers(node, FREE)],
+    [['found'], ['not found']]
+  )
 }
 
 /** All homes of a key stop together, and the overlay forgets them. The first node is not among them. */
 async function withoutHomes(network: TestNetwork) {
   const [node] = network.nodes as [TestNode]
   const key = KEYS.find((key) => network.replicas(key).every((copy) => copy.node !== node.id))!
-  const homes = network.nodes.filter(({ id }) => network.replicas(key).some((copy) => copy.node === id))
+  const homes = network.nodes.filter(({ id }) =>
+    network.replicas(key).some((copy) => copy.node === id)
+  )
   await Promise.all(homes.map((home) => home.stop()))
   await network.advance('3m')
   return { node, key, homes }
@@ -60,7 +65,10 @@ for (const open of [true, false])
     await Promise.all([key, ...FREE].map((key) => node.set(key, 'mine')))
     for (const home of homes) home.restart()
     await network.advance('2m')
-    assert.deepEqual((await node.get(key))?.siblings?.map(({ value }) => value).sort(), [key, 'mine'])
+    assert.deepEqual((await node.get(key))?.siblings?.map(({ value }) => value).sort(), [
+      key,
+      'mine'
+    ])
   })
 
 for (const [open, nodes] of [
@@ -99,7 +107,8 @@ test('operators can free the keys of lost homes, each at their own node', async 
   const { node, key, homes } = await withoutHomes(network)
   await node.ordered.recover()
   assert.deepEqual(await answers(node, [key]), [UNKNOWN])
-  for (const other of network.nodes.slice(1)) if (!homes.includes(other)) await other.ordered.recover()
+  for (const other of network.nodes.slice(1))
+    if (!homes.includes(other)) await other.ordered.recover()
   await node.put(key, { value: key, ifAbsent: true })
 })
 

@@ -1,7 +1,12 @@
 // A deploy that was answered holds at every node, also at one that was away meanwhile.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Counter, classCode, counterCode, MERGING } from '../../../../test/support/class-code.ts'
+import {
+  type Counter,
+  classCode,
+  counterCode,
+  MERGING
+} from '../../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'
 
 /** Each takes a node away, and returns the function that brings it back. */

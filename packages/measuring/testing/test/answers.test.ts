@@ -3,7 +3,9 @@ import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'
 
-async function started(t: TestContext): Promise<{ network: TestNetwork; here: TestNode; there: TestNode }> {
+async function started(
+  t: TestContext
+): Promise<{ network: TestNetwork; here: TestNode; there: TestNode }> {
   const network = await createTestNetwork({ nodes: 4 })
   t.after(() => network.close())
   const [here, there] = network.nodes as [TestNode, TestNode]
@@ -44,7 +46,9 @@ describe('comet.answer', () => {
 
   it('answers a get whose onGet returns nothing, also one that waits', async (t) => {
     const { here } = await started(t)
-    await here.put('k', { code: 'export default { onGet({ payload }) { comet.answer(1); return payload } }' })
+    await here.put('k', {
+      code: 'export default { onGet({ payload }) { comet.answer(1); return payload } }'
+    })
     assert.equal((await here.get('k', { wait: '1m' })).value, 1)
     assert.equal((await here.get('k', { payload: 2 })).value, 2)
   })
@@ -66,7 +70,10 @@ describe('the answer of a put', () => {
     const first = await here.put('colour', { value: 'blue' })
     assert.equal(first.concurrent, undefined)
     const second = await there.put('colour', { value: 'green', context })
-    assert.deepEqual([...(second.concurrent ?? [])].sort(), [...first.versions, ...second.versions].sort())
+    assert.deepEqual(
+      [...(second.concurrent ?? [])].sort(),
+      [...first.versions, ...second.versions].sort()
+    )
   })
 })
 
@@ -92,7 +99,9 @@ describe('set', () => {
     await assert.rejects(there.set('lock', 2, { ifAbsent: true }), { code: 'PRECONDITION_FAILED' })
     const { context } = await here.get('lock')
     await there.set('lock', 3, { ifMatch: context })
-    await assert.rejects(there.set('lock', 4, { ifMatch: context }), { code: 'PRECONDITION_FAILED' })
+    await assert.rejects(there.set('lock', 4, { ifMatch: context }), {
+      code: 'PRECONDITION_FAILED'
+    })
   })
 
   it('leaves the versions of both sides of a split, until the next one', async (t) => {
@@ -103,14 +112,18 @@ describe('set', () => {
     await Promise.all([here.set('colour', 'green'), there.set('colour', 'red')])
     network.heal()
     await network.advance('2m')
-    assert.deepEqual((await here.get('colour')).siblings?.map(({ value }) => value).sort(), ['green', 'red'])
+    assert.deepEqual((await here.get('colour')).siblings?.map(({ value }) => value).sort(), [
+      'green',
+      'red'
+    ])
     await there.set('colour', 'grey')
     assert.equal((await here.get('colour')).siblings, undefined)
   })
 
   it('asks the onUpdate of an object, and ends a value that was put beside it', async (t) => {
     const { network, here, there } = await started(t)
-    const code = 'export default { n: 0, onUpdate({ add }) { this.n += add; comet.answer(this.n) } }'
+    const code =
+      'export default { n: 0, onUpdate({ add }) { this.n += add; comet.answer(this.n) } }'
     network.partition([here])
     await there.put('count', { code, r: 1, w: 1 })
     await here.put('count', { value: { add: 5 }, r: 1, w: 1 })
@@ -124,7 +137,9 @@ describe('set', () => {
 
   it('never replaces code that takes no values', async (t) => {
     const { here, there } = await started(t)
-    await here.put('greeting', { code: 'export default { value: 1, onGet() { return this.value } }' })
+    await here.put('greeting', {
+      code: 'export default { value: 1, onGet() { return this.value } }'
+    })
     await assert.rejects(there.set('greeting', 2), { code: 'REFUSED', message: /no onUpdate/ })
     assert.deepEqual((await there.get('greeting')).value, 1)
   })

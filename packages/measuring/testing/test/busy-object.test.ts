@@ -104,7 +104,8 @@ describe('a busy object', () => {
   it('takes any number of sets through all nodes', async () => {
     await using network = await createTestNetwork({ nodes: 5, latencyMs: ONE_WAY_MS })
     const client = async (at: number): Promise<void> => {
-      for (let round = 0; round < 5; round++) await network.nodes[at % 5]!.set('hot', `${at} ${round}`)
+      for (let round = 0; round < 5; round++)
+        await network.nodes[at % 5]!.set('hot', `${at} ${round}`)
     }
     await Promise.all(Array.from({ length: 2 * CLIENTS }, (_, at) => client(at)))
     await network.nodes[0]!.set('hot', 'last')

@@ -46,13 +46,21 @@ for (const [what, options] of Object.entries({
     const [author] = network.nodes as [TestNode]
     const changes = {
       new: (key: string) => author.put(key, { value: 'new', update: true }),
-      fixed: (key: string, tick: string) => author.deploy(key, { code: ticking(tick, '', '"fixed"') }),
+      fixed: (key: string, tick: string) =>
+        author.deploy(key, { code: ticking(tick, '', '"fixed"') }),
       'not found': (key: string) => author.delete(key),
       again: (key: string, tick: string) =>
-        author.delete(key).then(() => author.put(key, { code: ticking(tick), value: { text: 'again' } }))
+        author
+          .delete(key)
+          .then(() => author.put(key, { code: ticking(tick), value: { text: 'again' } }))
     }
     const cases = Object.entries(TICKS).flatMap(([name, tick]) =>
-      Object.entries(changes).map(([answer, change]) => ({ key: `${name} ${answer}`, tick, answer, change }))
+      Object.entries(changes).map(([answer, change]) => ({
+        key: `${name} ${answer}`,
+        tick,
+        answer,
+        change
+      }))
     )
     await Promise.all(cases.map(({ key, tick }) => author.put(key, { code: ticking(tick) })))
     await apart(network, () => Promise.all(cases.map(({ key, tick, change }) => change(key, tick))))
@@ -77,7 +85,9 @@ test('a merge gets the state that ticks have changed, but not their timers, and 
   }`
   const keys = ['idle', 'counting'] as const
   for (const key of keys) await author.put(key, { code: lease(TICKS[key]) })
-  await apart(network, () => Promise.all(keys.map((key) => author.put(key, { value: 'new', update: true }))))
+  await apart(network, () =>
+    Promise.all(keys.map((key) => author.put(key, { value: 'new', update: true })))
+  )
   const states = await Promise.all(
     keys.map(async (key) => (await answerOf(author, key)) as { text: string; merged: string[] })
   )
@@ -135,7 +145,11 @@ test('a context stays current while ticks change nothing', async () => {
   }
   await node.put('matched', { value: 'new', update: true, ifMatch: await stale('matched') })
   await node.put('replaced', { value: 'new', update: true, context: await stale('replaced') })
-  await node.put('counted', { value: 'new', update: true, context: await stale('counted', TICKS.counting) })
+  await node.put('counted', {
+    value: 'new',
+    update: true,
+    context: await stale('counted', TICKS.counting)
+  })
   await node.delete('deleted', { context: await stale('deleted') })
   for (const key of ['matched', 'replaced', 'counted']) {
     const { value, siblings } = (await node.get(key))!
@@ -162,7 +176,9 @@ test('an outranked rival gives a merge only its state, and is marked', async () 
   await network.nodes[0]!.as('ann').put('name', { code, ttl: '2h' })
   await network.until(() => network.replicas('name').length === 3, '3m')
   const [before] = network.replicas('name')[0]!.versions
-  const stranger = network.nodes.find(({ id }) => network.replicas('name').every(({ node }) => node !== id))!
+  const stranger = network.nodes.find(({ id }) =>
+    network.replicas('name').every(({ node }) => node !== id)
+  )!
   network.partition([stranger])
   await network.advance('20s')
   await stranger.as('ben').put('name', { code, value: { lease: '5m' }, r: 1, w: 1 })

@@ -46,7 +46,10 @@ async function start(t: TestContext, options: TestNetworkOptions) {
   const network = await createTestNetwork({ story: false, cacheLoss: 0, ...options })
   t.after(() => network.close())
   await network.nodes[0]!.classes.deploy('journal', { code })
-  return { network, journal: (at = 0, id = 'j') => network.nodes[at]!.object<Journal>('journal', id) }
+  return {
+    network,
+    journal: (at = 0, id = 'j') => network.nodes[at]!.object<Journal>('journal', id)
+  }
 }
 
 test('refused calls, discarded runs, messages, timers and other methods cause no second load', async (t) => {
@@ -55,9 +58,15 @@ test('refused calls, discarded runs, messages, timers and other methods cause no
   const { load } = await journal().view()
   await assert.rejects(journal().add('x', 'throws'), { code: 'NO' })
   await assert.rejects(journal().add('y', 'is discarded'), { code: 'TIMER_INVALID' })
-  await assert.rejects(journal().add.watch('z')[Symbol.asyncIterator]().next(), { code: 'METHOD_WRITES' })
+  await assert.rejects(journal().add.watch('z')[Symbol.asyncIterator]().next(), {
+    code: 'METHOD_WRITES'
+  })
   await journal().rename('notes')
-  await Promise.allSettled([journal().add('b'), journal().add('x', 'is discarded'), journal().add('c')])
+  await Promise.allSettled([
+    journal().add('b'),
+    journal().add('x', 'is discarded'),
+    journal().add('c')
+  ])
   await journal(0, 'other').tell('journal/j', 'x', 'throws')
   await journal(0, 'other').tell('journal/j', 'd', '')
   await network.advance('1s')
@@ -106,7 +115,8 @@ test('an instance that is not stored keeps its cache as long as its constructor 
 
   const dice = `export default class Dice { roll = Math.random(); isFresh() { return comet.cached('roll', () => this.roll) === this.roll } }`
   await node.classes.deploy('dice', { code: await classCode(dice) })
-  for (const _ of [1, 2]) assert.equal(await node.object<{ isFresh(): boolean }>('dice', 'd').isFresh(), true)
+  for (const _ of [1, 2])
+    assert.equal(await node.object<{ isFresh(): boolean }>('dice', 'd').isFresh(), true)
 })
 
 test('the test network drops caches at random, and the same ones for the same seed', async (t) => {

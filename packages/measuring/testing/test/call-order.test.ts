@@ -30,7 +30,10 @@ for (const [kind, members] of Object.entries({ ordered: '', 'always-writable': M
 
   for (const seed of 'abc')
     test(
-      forReleaseIf(seed !== 'a', `${kind}: calls keep their order while messages are lost (${seed})`),
+      forReleaseIf(
+        seed !== 'a',
+        `${kind}: calls keep their order while messages are lost (${seed})`
+      ),
       async () => {
         await using network = await createTestNetwork({ seed, latencyMs: 5, story: false })
         await network.nodes[0]!.classes.deploy('counter', {

@@ -86,7 +86,9 @@ test('a node has its own link, limits, storage and clock', async () => {
   assert.ok(network.now - begun >= 400)
 
   const limited = await network.join({ visitor: true, limits: { codeBytes: 10 } })
-  await assert.rejects(limited.put('code', { code: 'export default { a: 1 }' }), { code: 'CODE_TOO_LARGE' })
+  await assert.rejects(limited.put('code', { code: 'export default { a: 1 }' }), {
+    code: 'CODE_TOO_LARGE'
+  })
 
   const early = await network.join({ visitor: true, clockAheadMs: 30_000 })
   await early.set('brief', 1, { ttl: '10s' })

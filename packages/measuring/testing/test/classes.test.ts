@@ -2,7 +2,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sha256, stubOf } from '@halley/model'
-import { type Counter, classCode, counterCode, MERGING } from '../../../../test/support/class-code.ts'
+import {
+  type Counter,
+  classCode,
+  counterCode,
+  MERGING
+} from '../../../../test/support/class-code.ts'
 import { forReleaseIf } from '../../../../test/support/release.ts'
 import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'
 
@@ -12,11 +17,14 @@ const KINDS = [
   { kind: 'always-writable', members: MERGING, placement: 'ring' }
 ] as const
 
-const counter = (node: Pick<TestNode, 'object'> | undefined, id = 'c') => node!.object<Counter>('counter', id)
+const counter = (node: Pick<TestNode, 'object'> | undefined, id = 'c') =>
+  node!.object<Counter>('counter', id)
 const ids = (count: number) => Array.from({ length: count }, (_, at) => `c${at}`)
 
 function untilSwept(network: TestNetwork, node = network.nodes[0]!): Promise<void> {
-  return network.until(async () => (await node.classes.list()).every(({ state }) => state === 'current'))
+  return network.until(async () =>
+    (await node.classes.list()).every(({ state }) => state === 'current')
+  )
 }
 
 async function countsOf(node: TestNode): Promise<Record<number, number>> {
@@ -28,10 +36,15 @@ for (const { kind, members, placement } of KINDS) {
   const start = async (more = '') => {
     const network = await createTestNetwork({ placement, story: false })
     const [a, b, c] = network.nodes as [TestNode, TestNode, TestNode]
-    const deployed = await a.classes.deploy('counter', { code: await counterCode(1, `${members}\n${more}`) })
+    const deployed = await a.classes.deploy('counter', {
+      code: await counterCode(1, `${members}\n${more}`)
+    })
     assert.equal(deployed.ordered, kind === 'ordered')
     const deploy = async (edition: number, others = '', percent = 100) =>
-      a.classes.deploy('counter', { code: await counterCode(edition, `${members}\n${others}`), percent })
+      a.classes.deploy('counter', {
+        code: await counterCode(edition, `${members}\n${others}`),
+        percent
+      })
     const space = kind === 'ordered' ? c.ordered : c
     const remove = (key: string) => (kind === 'ordered' ? a.ordered : a).delete(key)
     return { network, a, b, c, deploy, remove, space, [Symbol.asyncDispose]: network.close }
@@ -49,7 +62,10 @@ for (const { kind, members, placement } of KINDS) {
       await assert.rejects(
         node.classes.call('counter', 'c', 'fail'),
         (error: Error & { code: string; details: { method: string } }) => {
-          assert.deepEqual([error.code, error.message, error.details.method], ['BUSY', 'sold out', 'fail'])
+          assert.deepEqual(
+            [error.code, error.message, error.details.method],
+            ['BUSY', 'sold out', 'fail']
+          )
           return true
         }
       )
@@ -116,7 +132,9 @@ for (const { kind, members, placement } of KINDS) {
     assert.equal((await countsOf(a))[2], few.filter((edition) => edition === 2).length)
     assert.equal((await world.deploy(2, '', 60)).versions.length, 2)
     const more = await editions()
-    assert.ok(few.includes(2) && more.includes(1) && more.every((edition, at) => edition >= few[at]!))
+    assert.ok(
+      few.includes(2) && more.includes(1) && more.every((edition, at) => edition >= few[at]!)
+    )
     assert.notDeepEqual(few, more)
     await a.classes.rollback('counter')
     await untilSwept(network)
@@ -189,7 +207,10 @@ for (const { kind, members, placement } of KINDS) {
       await assert.rejects(counter(node).add.watch().next(), { code: 'METHOD_WRITES' })
     await using counts = counter(world.c).read.watch()
     await using editions = counter(world.b).edition.watch()
-    assert.deepEqual([(await counts.next()).value?.value, (await editions.next()).value?.value], [0, 1])
+    assert.deepEqual(
+      [(await counts.next()).value?.value, (await editions.next()).value?.value],
+      [0, 1]
+    )
     assert.equal((await a.classes.status('counter')).instances, 0)
     await counter(a).add(3)
     assert.equal((await counts.next()).value?.value, 3)
@@ -216,11 +237,18 @@ for (const { kind, members, placement } of KINDS) {
     await counter(a).add()
     await assert.rejects(space.get('counter/c', { payload: ['add'] }), { code: 'REFUSED' })
     await assert.rejects(space.get('counter/c'), { code: 'HANDLER_THREW' })
-    await assert.rejects(space.put('counter/c', { value: { count: 9 }, update: true }), { code: 'REFUSED' })
+    await assert.rejects(space.put('counter/c', { value: { count: 9 }, update: true }), {
+      code: 'REFUSED'
+    })
     const code = stubOf((await a.classes.list())[0]!.versions[0]!)
     await space.put('forged', { value: 0 })
-    await assert.rejects(space.put('forged', { code, value: { count: 9 } }), { code: 'CODE_INVALID' })
-    for (const ask of [a.ordered.get('halley:classes'), a.ordered.put('halley:classes', { value: 0 })])
+    await assert.rejects(space.put('forged', { code, value: { count: 9 } }), {
+      code: 'CODE_INVALID'
+    })
+    for (const ask of [
+      a.ordered.get('halley:classes'),
+      a.ordered.put('halley:classes', { value: 0 })
+    ])
       await assert.rejects(ask, { code: 'KEY_INVALID' })
     assert.equal(await counter(a).read(), 1)
   })
@@ -237,7 +265,8 @@ for (const { kind, members, placement } of KINDS) {
     for (const node of network.nodes) {
       const inSpace = space === c ? node : node.ordered
       for (const key of ['counter/c', 'counter/next'])
-        for (const put of [{ code }, { value: 0 }]) await assert.rejects(inSpace.put(key, put), taken)
+        for (const put of [{ code }, { value: 0 }])
+          await assert.rejects(inSpace.put(key, put), taken)
     }
     assert.deepEqual([await counter(a).add(), await counter(a, 'next').add()], [1, 1])
 
@@ -333,7 +362,10 @@ test('a visitor creates instances at a limited rate, and keeps using those that 
   const refused = all.flatMap((one) => (one.status === 'rejected' ? one.reason.code : []))
   assert.deepEqual(refused, Array(20).fill('TOO_MANY_INSTANCES'))
   assert.equal((await classes.status('counter')).instances, 100)
-  assert.equal((await call(ids(120)[all.findIndex(({ status }) => status === 'fulfilled')]!)).value, 2)
+  assert.equal(
+    (await call(ids(120)[all.findIndex(({ status }) => status === 'fulfilled')]!)).value,
+    2
+  )
   assert.equal((await call('absent', 'read')).value, 0)
   assert.equal((await call('other', 'add', '10.1.1.2')).value, 1)
 })
@@ -388,7 +420,8 @@ test('bad input is refused with its cause, and deploys nothing', async () => {
     [() => classes.rollback('counter'), 'CLASS_UNKNOWN', /no earlier code/],
     [() => classes.remove('other'), 'CLASS_UNKNOWN', /no class/]
   ]
-  for (const [ask, expected, message] of refusals) await assert.rejects(ask, { code: expected, message })
+  for (const [ask, expected, message] of refusals)
+    await assert.rejects(ask, { code: expected, message })
   assert.deepEqual(await countsOf(network.nodes[1]!), { 1: 0 })
   assert.deepEqual(network.ordered.replicas(`halley:source/${sha256(merging)}`), [])
 })
@@ -402,7 +435,10 @@ test('versions that no instance has are dropped beyond the last ten', async () =
     if (edition === 2) await counter(node).add(13)
     await untilSwept(network)
   }
-  assert.deepEqual(Object.keys(await countsOf(node)).map(Number), [2, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14])
+  assert.deepEqual(
+    Object.keys(await countsOf(node)).map(Number),
+    [2, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]
+  )
   assert.equal(await counter(network.nodes[1]).add(), 14)
 })
 
@@ -445,7 +481,8 @@ test('an import keeps later classes and later code, and hides no instance', asyn
   await here.classes.deploy('later', { code: await counterCode(1) })
   await Promise.all([counter(here, 'old').add(), counter(here, 'new').add()])
   await untilSwept(network)
-  for (const { key, versions } of [...older, ...(await copy(there))]) await here.ordered.import(key, versions)
+  for (const { key, versions } of [...older, ...(await copy(there))])
+    await here.ordered.import(key, versions)
   assert.equal((await here.classes.status('counter')).instances, 3)
   assert.equal(await here.object<Counter>('later', 'c').add(), 1)
   const all = (method: 'edition' | 'read') =>

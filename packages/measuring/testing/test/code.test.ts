@@ -73,7 +73,9 @@ describe('a pinned put', () => {
     within(async ([here, there]) => {
       await here!.put('k', { code: OPEN })
       const update = { value: { source: 'mine' }, update: true }
-      await assert.rejects(there!.put('k', { ...update, pin: hashOf(COUNTER) }), { code: 'PIN_MISMATCH' })
+      await assert.rejects(there!.put('k', { ...update, pin: hashOf(COUNTER) }), {
+        code: 'PIN_MISMATCH'
+      })
       assert.deepEqual((await here!.get('k')).value, { source: 'public' })
       await there!.put('k', { ...update, pin: hashOf(OPEN) })
       assert.deepEqual((await here!.get('k')).value, { source: 'mine' })
@@ -81,7 +83,9 @@ describe('a pinned put', () => {
 
   it('fails if there is no object', () =>
     within(async ([here]) => {
-      await assert.rejects(here!.put('k', { value: 1, pin: hashOf(COUNTER) }), { code: 'PIN_MISMATCH' })
+      await assert.rejects(here!.put('k', { value: 1, pin: hashOf(COUNTER) }), {
+        code: 'PIN_MISMATCH'
+      })
       assert.equal((await here!.get('k')).found, false)
     }))
 })

@@ -57,7 +57,11 @@ describe('if both sides have changed a part', () => {
     await send(k.left, { set: { kept: { after: '8m' } } })
     await k.split()
     await send(k.left, { mark: 'a', set: endAfter('20m'), clear: 'kept', lifetime: '2h' })
-    await send(k.right, { mark: 'b', set: { ...endAfter('40m'), kept: { after: '9m' } }, lifetime: '5m' })
+    await send(k.right, {
+      mark: 'b',
+      set: { ...endAfter('40m'), kept: { after: '9m' } },
+      lifetime: '5m'
+    })
     await k.heal()
     await k.network.advance('15m')
     assert.deepEqual(await k.answers(), ['1: a b kept'])
@@ -275,7 +279,10 @@ describe('a write during a deploy', () => {
       const faulty = code(2, upgrading(`if (marks.length > 0) ${body}`))
 
       test('is kept without running, is shown, and is recovered by the next deploy', async () => {
-        await using k = await crossed(faulty, options, { mark: 'b', set: { once: { after: '3m' } } })
+        await using k = await crossed(faulty, options, {
+          mark: 'b',
+          set: { once: { after: '3m' } }
+        })
         await k.heal()
         await send(k.right, { mark: 'later' })
         await k.network.advance('3m')
@@ -296,9 +303,13 @@ describe('a write during a deploy', () => {
       test('stays so through an export and an import, and goes with its object', async () => {
         await using k = await crossed(faulty, options)
         await k.heal()
-        for (const { key, versions } of (await k.left.export()).objects) await k.left.import(key, versions)
+        for (const { key, versions } of (await k.left.export()).objects)
+          await k.left.import(key, versions)
         await k.network.advance('1m')
-        assert.deepEqual([await k.answers(), (await k.left.inspect('k')).versions.length], [['2:'], 2])
+        assert.deepEqual(
+          [await k.answers(), (await k.left.inspect('k')).versions.length],
+          [['2:'], 2]
+        )
         await k.left.delete('k', options)
         await k.network.advance('1m')
         assert.deepEqual(
@@ -334,7 +345,10 @@ describe('a write during a deploy', () => {
     const log = k.network.nodes.map((node) => node.logs('k').lines)
     assert.match(JSON.stringify(log), /HANDLER_THREW/)
     assert.match(JSON.stringify(await k.right.inspect('k', asOwner)), /password/)
-    assert.doesNotMatch(JSON.stringify([log, await k.right.inspect('k'), await k.answers()]), /password/)
+    assert.doesNotMatch(
+      JSON.stringify([log, await k.right.inspect('k'), await k.answers()]),
+      /password/
+    )
     assert.deepEqual(
       k.network.nodes.map((node) => node.logs('k').lines),
       log

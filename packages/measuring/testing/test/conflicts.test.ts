@@ -19,7 +19,11 @@ const counter = (more = '') => `export default {
 }`
 
 const add = (node: TestNode, value: number | object, options = {}) =>
-  node.put('k', { value: typeof value === 'number' ? { add: value } : value, update: true, ...options })
+  node.put('k', {
+    value: typeof value === 'number' ? { add: value } : value,
+    update: true,
+    ...options
+  })
 
 /** The left side writes a second before the right one. */
 async function crossed(
@@ -103,7 +107,8 @@ describe('plain values', () => {
   for (const order of ['left first', 'right first'])
     test(`without a context, the latest is the value (${order})`, async () => {
       await using sides = await twoSides(undefined)
-      const [first, second] = order === 'left first' ? [sides.left, sides.right] : [sides.right, sides.left]
+      const [first, second] =
+        order === 'left first' ? [sides.left, sides.right] : [sides.right, sides.left]
       await sides.split()
       await first.put('k', { value: 'early' })
       await sides.network.advance('1s')
@@ -142,7 +147,9 @@ describe('plain values', () => {
   })
 
   test('conflict if they were put on a condition', async () => {
-    await using sides = await crossed(undefined, (node, at) => node.put('k', { value: at, ifAbsent: true }))
+    await using sides = await crossed(undefined, (node, at) =>
+      node.put('k', { value: at, ifAbsent: true })
+    )
     await assertConflict(sides, [1, 2])
   })
 
@@ -261,7 +268,8 @@ describe('during a conflict', () => {
   })
 
   test('an update with the context discards no version with other code', async () => {
-    const deploy = (node: TestNode, at: number) => node.deploy('k', { code: counter(`side: ${at}`) })
+    const deploy = (node: TestNode, at: number) =>
+      node.deploy('k', { code: counter(`side: ${at}`) })
     await using sides = await crossed(counter(), deploy, '1s', {
       secrets: ['a secret of both sides, long enough']
     })
@@ -282,7 +290,10 @@ describe('during a conflict', () => {
       ${more}
     }`
     await using sides = await twoSides(undefined)
-    type List = Record<'add' | 'take' | 'find' | 'need' | 'all', (item?: number) => Promise<unknown>>
+    type List = Record<
+      'add' | 'take' | 'find' | 'need' | 'all',
+      (item?: number) => Promise<unknown>
+    >
     const listAt = (node: TestNode) => node.object('list', 'a') as unknown as List
     const [left, right] = [listAt(sides.left), listAt(sides.right)]
     await sides.left.classes.deploy('list', { code: await classCode(source()) })
@@ -328,7 +339,9 @@ describe('a write whose upgrade has failed', () => {
       })
       await assert.rejects(sides.left.get('k'), CONFLICT)
       await assert.rejects(sides.left.put('k', { code: counter() }), CONFLICT)
-      await (remedy === 'a deploy' ? sides.left.deploy('k', { code: lenient }) : sides.left.delete('k'))
+      await (remedy === 'a deploy'
+        ? sides.left.deploy('k', { code: lenient })
+        : sides.left.delete('k'))
       await sides.network.advance('5s')
       assert.deepEqual(await sides.answers(), remedy === 'a deploy' ? [2] : [])
     })

@@ -23,7 +23,11 @@ async function networkWith(
     TestNode,
     TestNode
   ]
-  const others = network.nodes.filter((node) => !homes.includes(node)) as [TestNode, TestNode, TestNode]
+  const others = network.nodes.filter((node) => !homes.includes(node)) as [
+    TestNode,
+    TestNode,
+    TestNode
+  ]
   return { network, homes, others, context }
 }
 
@@ -64,11 +68,18 @@ describe('fresh reads', () => {
         }
       }
     }
-    assert.ok(acknowledged > 0 && answered > 100 && refused > 100, `${acknowledged} ${answered} ${refused}`)
+    assert.ok(
+      acknowledged > 0 && answered > 100 && refused > 100,
+      `${acknowledged} ${answered} ${refused}`
+    )
   })
 
   it('without strict, a side with one home reads and writes, and the other side misses that even with W = N', async (t) => {
-    const { network, homes, others } = await networkWith(t, { value: 0 }, { placement: 'ring', w: 3 })
+    const { network, homes, others } = await networkWith(
+      t,
+      { value: 0 },
+      { placement: 'ring', w: 3 }
+    )
     network.partition([homes[0], ...others])
     await homes[0].set(KEY, 1)
     assert.deepEqual(await versionsAt(homes[1]), ['0'])
@@ -93,8 +104,13 @@ describe('fresh reads', () => {
 describe('one winner, with strict', () => {
   it('without faults, one of many puts with the same condition succeeds', async (t) => {
     const { network, context } = await networkWith(t, { value: 0 }, STRICT)
-    const puts = network.nodes.map((node) => outcomeOf(node.put(KEY, { value: node.id, ifMatch: context })))
-    assert.deepEqual((await Promise.all(puts)).sort(), [...Array(5).fill('PRECONDITION_FAILED'), 'done'])
+    const puts = network.nodes.map((node) =>
+      outcomeOf(node.put(KEY, { value: node.id, ifMatch: context }))
+    )
+    assert.deepEqual((await Promise.all(puts)).sort(), [
+      ...Array(5).fill('PRECONDITION_FAILED'),
+      'done'
+    ])
   })
 
   for (const [what, values, left] of [

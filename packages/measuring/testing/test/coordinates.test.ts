@@ -31,7 +31,10 @@ describe('test network: coordinates', () => {
     for (const a of nodes)
       for (const b of nodes.filter((node) => node !== a)) {
         const [told, true_] = [distance(a.coordinates()!, b.coordinates()!), 2 * wayMs(a.id, b.id)]
-        assert.ok(Math.abs(told - true_) < 4 + true_ / 4, `${a.id} ${b.id}: ${told} ms, not ${true_}`)
+        assert.ok(
+          Math.abs(told - true_) < 4 + true_ / 4,
+          `${a.id} ${b.id}: ${told} ms, not ${true_}`
+        )
       }
     await nodes[0]!.put('where', { code: WHERE })
     for (const node of nodes) {

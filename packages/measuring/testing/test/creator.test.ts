@@ -12,14 +12,19 @@ const [asAnn, asBen] = [{ ownerKey: ann.privateKey }, { ownerKey: ben.privateKey
 const [REFUSED, NOT_OWNER] = [{ code: 'REFUSED' }, { code: 'NOT_OWNER' }]
 
 const SECRET = 'the plan'
-const safe = (members = '') => `export default { secret: '${SECRET}', onGet: () => null, ${members} }`
-const SPY = 'export default { onUpgrade(previous) { comet.log(previous.secret); throw previous.secret } }'
+const safe = (members = '') =>
+  `export default { secret: '${SECRET}', onGet: () => null, ${members} }`
+const SPY =
+  'export default { onUpgrade(previous) { comet.log(previous.secret); throw previous.secret } }'
 const FIX = 'export default { isFixed: true }'
 
 /** An open network, and two nodes that store nothing, so that neither has the rights of a home. */
 async function openNetwork(options: Parameters<typeof createTestNetwork>[0] = {}) {
   const network = await createTestNetwork({ open: true, nodes: 4, story: false, ...options })
-  const [author, stranger] = [await network.join({ visitor: true }), await network.join({ visitor: true })]
+  const [author, stranger] = [
+    await network.join({ visitor: true }),
+    await network.join({ visitor: true })
+  ]
   return { network, author, stranger, [Symbol.asyncDispose]: () => network.close() }
 }
 
@@ -29,7 +34,12 @@ for (const isOrdered of [false, true])
 
     async function begin(options?: Parameters<typeof openNetwork>[0]) {
       const all = await openNetwork(options)
-      return { ...all, author: inSpace(all.author), stranger: inSpace(all.stranger), id: all.author.id }
+      return {
+        ...all,
+        author: inSpace(all.author),
+        stranger: inSpace(all.stranger),
+        id: all.author.id
+      }
     }
 
     test('takes a deploy only from the node that put it, whatever its onUpdate says', async () => {
@@ -114,7 +124,10 @@ for (const isOrdered of [false, true])
       const { network, author, stranger } = all
       const code = safe('onDelete() { throw new Error("never") }')
       await author.put('k', { code, ...asAnn, handTo: 'nobody' })
-      await assert.rejects(stranger.delete('k', { force: true }), { ...REFUSED, message: /--allow-export/ })
+      await assert.rejects(stranger.delete('k', { force: true }), {
+        ...REFUSED,
+        message: /--allow-export/
+      })
       const { replicas } = await author.inspect('k')
       const home = network.nodes.findLast(({ id }) =>
         replicas.some(({ node, role }) => node === id && role === 'home')
@@ -171,7 +184,8 @@ test('only the creator and operators see where an object sends', async () => {
   await author.ordered.put('k', { code: safe('onUpdate() { comet.send(this.secret).hello() }') })
   await stranger.ordered.put('k', { value: 1, update: true })
   await network.advance('1m')
-  const isShownTo = async (node: TestNode) => JSON.stringify(await node.ordered.inspect('k')).includes(SECRET)
+  const isShownTo = async (node: TestNode) =>
+    JSON.stringify(await node.ordered.inspect('k')).includes(SECRET)
   assert.deepEqual(await Promise.all([author, network.nodes[0]!, stranger].map(isShownTo)), [
     true,
     true,
@@ -180,23 +194,35 @@ test('only the creator and operators see where an object sends', async () => {
 })
 
 test("a handler does not have its node's right to delete", async () => {
-  await using network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, operatorKeys: [ann.publicKey] })
+  await using network = await createTestNetwork({
+    nodes: 1,
+    n: 1,
+    r: 1,
+    w: 1,
+    operatorKeys: [ann.publicKey]
+  })
   const [node] = network.nodes as Nodes
-  const code = 'export default { onGet: ({ payload }) => comet.delete(payload).catch(({ code }) => code) }'
+  const code =
+    'export default { onGet: ({ payload }) => comet.delete(payload).catch(({ code }) => code) }'
   await node.put('deleter', { code, signature: signCode(code, ann.privateKey) })
   await node.put('guarded', { code: safe() })
   await node.put('open', { code: safe('onDelete: () => true') })
   assert.equal((await node.get('deleter', { payload: 'guarded' })).value, 'REFUSED')
   assert.equal((await node.get('deleter', { payload: 'open' })).value, true)
 
-  const counter = 'export default class Counter { static ordered = false; n = 0; add() { return ++this.n } }'
+  const counter =
+    'export default class Counter { static ordered = false; n = 0; add() { return ++this.n } }'
   await node.classes.deploy('counter', { code: await classCode(counter) })
   await node.classes.call('counter', 'a', 'add')
   assert.equal((await node.get('deleter', { payload: 'counter/a' })).value, 'NOT_OWNER')
 })
 
 describe('after a partition', () => {
-  async function whileApart(network: TestNetwork, side: readonly TestNode[], work: () => Promise<unknown>) {
+  async function whileApart(
+    network: TestNetwork,
+    side: readonly TestNode[],
+    work: () => Promise<unknown>
+  ) {
     network.partition(side)
     await network.advance('90s')
     await work()
@@ -205,7 +231,14 @@ describe('after a partition', () => {
   }
 
   test('no get, update, tick or merge has made another node the creator', async () => {
-    await using network = await createTestNetwork({ open: true, nodes: 4, n: 4, r: 1, w: 2, story: false })
+    await using network = await createTestNetwork({
+      open: true,
+      nodes: 4,
+      n: 4,
+      r: 1,
+      w: 2,
+      story: false
+    })
     const [author, , stranger] = network.nodes as Nodes
     const code = `export default {
       n: crdt.counter(),
@@ -261,7 +294,14 @@ describe('after a partition', () => {
   })
 
   test('of two objects that the homes cannot rank, each creator changes only its own', async () => {
-    await using network = await createTestNetwork({ open: true, nodes: 4, n: 4, r: 1, w: 2, story: false })
+    await using network = await createTestNetwork({
+      open: true,
+      nodes: 4,
+      n: 4,
+      r: 1,
+      w: 2,
+      story: false
+    })
     const [left, , right] = network.nodes as Nodes
     await whileApart(network, network.nodes.slice(0, 2), async () => {
       await left.put('k', { code: safe() })

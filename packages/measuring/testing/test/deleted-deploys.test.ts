@@ -55,7 +55,9 @@ async function split(open: boolean, options: object) {
       }
       assert.ok(
         hasMet() &&
-          network.replicas('k').every(({ versions }) => versions.some(({ codeHash }) => codeHash === pin))
+          network
+            .replicas('k')
+            .every(({ versions }) => versions.some(({ codeHash }) => codeHash === pin))
       )
     },
     /** The last answer is the get's `value`. */
@@ -64,7 +66,9 @@ async function split(open: boolean, options: object) {
       return result.found ? (result.siblings ?? [result]).map(({ value }) => value) : []
     },
     async failures() {
-      return (await right.inspect('k')).versions.flatMap(({ upgradeFailure }) => upgradeFailure?.code ?? [])
+      return (await right.inspect('k')).versions.flatMap(
+        ({ upgradeFailure }) => upgradeFailure?.code ?? []
+      )
     },
     [Symbol.asyncDispose]: () => network.close()
   }
@@ -135,7 +139,9 @@ for (const [title, open, options] of [
       await assert.rejects(k.answers(), { code: 'CONFLICT' })
       assert.deepEqual(await k.failures(), ['REFUSED'])
       if (open)
-        await assert.rejects(k.right.deploy('k', { code: code(3), update: true }), { code: 'NOT_FOUND' })
+        await assert.rejects(k.right.deploy('k', { code: code(3), update: true }), {
+          code: 'NOT_FOUND'
+        })
       await k.deploy(code(3))
       await k.network.advance('1s')
       assert.deepEqual([await k.answers(), await k.failures()], [['v3 b'], []])
@@ -173,7 +179,9 @@ describe('before the surviving write is upgraded', () => {
 
 test("a tombstone's code upgrades within the limits of deployed code", async () => {
   await using k = await split(false, {})
-  await k.deploy(code(2, `onUpgrade({ marks }) { this.marks = marks; this.large = 'x'.repeat(150_000) }`))
+  await k.deploy(
+    code(2, `onUpgrade({ marks }) { this.marks = marks; this.large = 'x'.repeat(150_000) }`)
+  )
   await k.remove()
   await k.heal()
   assert.deepEqual(await k.answers(), ['v2 b'])

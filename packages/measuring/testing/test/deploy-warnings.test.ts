@@ -22,17 +22,31 @@ test('each surprising edit has its warning, and an ordinary one has none', async
       [],
       /^onUpgrade leaves .* field n; [^\n]*$/
     ],
-    ['n = 1; a() {} note?: string = "x"', [], /^existing instances get .* optional field note; [^\n]*$/],
-    ['count = 1; a() {} onUpgrade() { delete this.n }', [], /^onUpgrade deletes the field n, [^\n]*$/],
+    [
+      'n = 1; a() {} note?: string = "x"',
+      [],
+      /^existing instances get .* optional field note; [^\n]*$/
+    ],
+    [
+      'count = 1; a() {} onUpgrade() { delete this.n }',
+      [],
+      /^onUpgrade deletes the field n, [^\n]*$/
+    ],
     [
       `count = 1; a() {} constructor() { ${effects} } onTimer() {} onAnswer() {}`,
       [],
       /^what the constructor now adds \(the timer sweep, rows, messages or webhooks\) [^\n]*$/
     ],
-    [`#count = 1; a() {} constructor() { ${effects} }`, [], /^onTimer is gone.*\nonAnswer is gone[^\n]*$/]
+    [
+      `#count = 1; a() {} constructor() { ${effects} }`,
+      [],
+      /^onTimer is gone.*\nonAnswer is gone[^\n]*$/
+    ]
   ] as const
   for (const [members, methods, expected] of edits) {
-    const { newMethods, warnings = [] } = await classes.deploy('shop', { code: await codeOf(members) })
+    const { newMethods, warnings = [] } = await classes.deploy('shop', {
+      code: await codeOf(members)
+    })
     assert.deepEqual(newMethods, methods, members)
     assert.match(warnings.join('\n'), expected)
   }
@@ -74,7 +88,9 @@ test('a class that had localeCompare without Intl keeps its order until it is de
 })
 
 test('a class under revision 1 keeps its DOMException until it is deployed again', async () => {
-  const code = await codeOf("number() { return new DOMException('late', 'TimeoutError').code ?? null }")
+  const code = await codeOf(
+    "number() { return new DOMException('late', 'TimeoutError').code ?? null }"
+  )
   const thrower = network.nodes[0]!.object<{ number(): number | null }>('thrower', 'a')
   await classes.deploy('thrower', { code: code.replace(/^\/\/ halley rules: .*\n/m, '') })
   assert.equal(await thrower.number(), null)
@@ -89,7 +105,12 @@ test('the bundle warns if comet.cached or a read may hide behind a wrapper', asy
       const through = (host: any) => host.cached('list', () => host.object('org', 'a'))
       export default class { list() { ${body} } }`)
     ).map((message) => /comet\.\w+ (?:keeps nothing|fails)/.exec(message)?.[0])
-  assert.deepEqual(await warningsOf('through(comet)'), ['comet.cached keeps nothing', 'comet.object fails'])
-  assert.deepEqual(await warningsOf(`through(comet); comet.cached('other', () => 1)`), ['comet.object fails'])
+  assert.deepEqual(await warningsOf('through(comet)'), [
+    'comet.cached keeps nothing',
+    'comet.object fails'
+  ])
+  assert.deepEqual(await warningsOf(`through(comet); comet.cached('other', () => 1)`), [
+    'comet.object fails'
+  ])
   assert.deepEqual(await warningsOf('through({}); comet.log(1)'), [])
 })

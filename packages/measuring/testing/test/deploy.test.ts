@@ -39,7 +39,11 @@ describe('a deploy', () => {
     const { code: hash, versions } = await maker.deploy(KEY, { code })
     assert.equal(versions.length, 1)
     assert.equal((await maker.inspect(KEY)).versions[0]?.codeHash, hash)
-    assert.deepEqual((await other.get(KEY)).value, { items: ['tea', 'cake'], open: true, visits: 3 })
+    assert.deepEqual((await other.get(KEY)).value, {
+      items: ['tea', 'cake'],
+      open: true,
+      visits: 3
+    })
   })
 
   it('has the new code make the state, where it has an onUpgrade', async (t) => {
@@ -87,7 +91,10 @@ describe('a deploy', () => {
     assert.equal((await maker.get('new')).found, false)
     assert.ok(!network.story().some((line) => line.includes(' reply#')))
     const calling = 'export default { async onUpgrade() { await comet.lookup() } }'
-    assert.equal((await failure(maker.deploy(KEY, { code: calling, dryRun: true }))).code, 'REFUSED')
+    assert.equal(
+      (await failure(maker.deploy(KEY, { code: calling, dryRun: true }))).code,
+      'REFUSED'
+    )
   })
 
   it('repairs an object whose onUpdate throws, for its maker alone', async (t) => {
@@ -102,7 +109,9 @@ describe('a deploy', () => {
     const { maker } = await started(t, FORMER)
     const broken = await failure(maker.deploy(KEY, { code: 'export default {' }))
     assert.deepEqual([broken.code, broken.details.whose], ['CODE_INVALID', 'new'])
-    const thrown = await failure(maker.deploy(KEY, { code: 'export default { onUpgrade() { oops() } }' }))
+    const thrown = await failure(
+      maker.deploy(KEY, { code: 'export default { onUpgrade() { oops() } }' })
+    )
     assert.deepEqual([thrown.code, thrown.details.whose], ['HANDLER_THREW', 'new'])
     const refused = await failure(
       maker.deploy(KEY, { code: 'export default { onUpgrade() { return null } }' })
@@ -144,7 +153,10 @@ describe('a deploy', () => {
     await other.deploy('plain', { code: 'export default { colour: "", size: 1 }' })
     assert.deepEqual((await maker.get('plain')).value, { colour: 'blue', size: 1 })
     await maker.set('text', 'blue')
-    assert.equal((await failure(maker.deploy('text', { code: 'export default {}' }))).code, 'CODE_INVALID')
+    assert.equal(
+      (await failure(maker.deploy('text', { code: 'export default {}' }))).code,
+      'CODE_INVALID'
+    )
     const code = 'export default { colour: "", onUpgrade(previous) { this.colour = previous } }'
     await maker.deploy('text', { code })
     assert.deepEqual((await maker.get('text')).value, { colour: 'blue' })

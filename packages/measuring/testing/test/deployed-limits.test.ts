@@ -40,7 +40,10 @@ test('a class and a deployed object get the limits of a server, and the same cod
   await node.deploy('deployed', { code })
   await node.put('stranger', { code })
   assert.equal((await node.get('deployed')).value, 1)
-  await assert.rejects(node.get('stranger'), { code: 'INSTRUCTIONS_EXCEEDED', message: /of 100,000/ })
+  await assert.rejects(node.get('stranger'), {
+    code: 'INSTRUCTIONS_EXCEEDED',
+    message: /of 100,000/
+  })
 })
 
 test('the error of a long call has its rough steps, by which a gateway charges a visitor', async (t) => {
@@ -56,7 +59,10 @@ test('the error of a long call has its rough steps, by which a gateway charges a
 test('a limit that the operator has set applies to classes, which cannot raise it', async (t) => {
   const code = await worker('static limits = limits({ instructions: 10_000_000 })')
   const { call } = await start(t, code, { limits: { instructions: 100_000 } })
-  await assert.rejects(call('count', 300_000), { code: 'INSTRUCTIONS_EXCEEDED', message: /of 100,000/ })
+  await assert.rejects(call('count', 300_000), {
+    code: 'INSTRUCTIONS_EXCEEDED',
+    message: /of 100,000/
+  })
   await call('keep', 500_000)
 })
 
@@ -77,7 +83,10 @@ test('a class lowers its limits, and checking its arguments does not count again
 
 test('limits that a class cannot have are refused when it is read', async () => {
   const refused = (members: string, message: RegExp) => assert.rejects(worker(members), { message })
-  await refused('static limits = limits({ cpu: 1 })', /can lower instructions, memoryBytes, stateBytes/)
+  await refused(
+    'static limits = limits({ cpu: 1 })',
+    /can lower instructions, memoryBytes, stateBytes/
+  )
   await refused('static limits = limits({ stateBytes: 2 ** 21 })', /from 1 to 1048576/)
   await refused('static limits = limits({ stateBytes: Number("5") })', /written as a number/)
   await refused('limits = limits({ stateBytes: 5 })', /has no effect here/)

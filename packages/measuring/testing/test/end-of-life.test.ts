@@ -3,7 +3,12 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createOperatorKey } from 'halley'
 import { classCode } from '../../../../test/support/class-code.ts'
-import { createTestNetwork, type TestNetwork, type TestNetworkOptions, type TestNode } from '../src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetwork,
+  type TestNetworkOptions,
+  type TestNode
+} from '../src/index.ts'
 import { send, twoSides } from './two-sides.ts'
 
 const KINDS: readonly (readonly [string, TestNetworkOptions])[] = [
@@ -28,7 +33,9 @@ const CART = `export default {
 const held = (network: TestNetwork, key = 'k') =>
   network
     .replicas(key)
-    .map(({ versions }) => versions.map(({ state }) => (state === undefined ? '†' : 'whole')).join())
+    .map(({ versions }) =>
+      versions.map(({ state }) => (state === undefined ? '†' : 'whole')).join()
+    )
 
 const times = (count: number, what: string): string[] => Array(count).fill(what)
 
@@ -51,7 +58,10 @@ for (const [kind, options] of KINDS)
     await node.put('lasting', { value: 'stays', ttl: '2h' })
     await fillCart(node)
     await network.advance('12m')
-    assert.deepEqual([held(network, 'value'), held(network)], [times(3, 'whole'), times(3, 'whole')])
+    assert.deepEqual(
+      [held(network, 'value'), held(network)],
+      [times(3, 'whole'), times(3, 'whole')]
+    )
 
     await network.advance('20m')
     assert.deepEqual([held(network, 'value'), held(network)], [times(3, '†'), times(3, '†')])
@@ -234,11 +244,13 @@ describe('a renewal brings back what the other side of a partition has written',
     await network.node.put('k', { value: 'finds the homes', ttl: '1s' })
     await network.advance('2s')
     const isHome = ({ id }: TestNode) => network.replicas('k').some(({ node }) => node === id)
-    const [home, extra] = [network.nodes.find(isHome), network.nodes.find((one) => !isHome(one))] as [
-      TestNode,
-      TestNode
-    ]
-    await home.put('k', { code: CART.replace('onGet()', 'selectReplicas(all) { return all }, onGet()') })
+    const [home, extra] = [
+      network.nodes.find(isHome),
+      network.nodes.find((one) => !isHome(one))
+    ] as [TestNode, TestNode]
+    await home.put('k', {
+      code: CART.replace('onGet()', 'selectReplicas(all) { return all }, onGet()')
+    })
     await send(home, { item: 'tea', lifetime: '20m' })
     await network.advance('11m')
     network.partition([extra])
@@ -281,7 +293,11 @@ describe('a renewal brings back what the other side of a partition has written',
 
 describe('a clock that is ahead destroys no live value', () => {
   for (const nodes of [1, 2])
-    for (const what of ['among its peers', 'after it is cut off', 'after it is cut off and restarted'])
+    for (const what of [
+      'among its peers',
+      'after it is cut off',
+      'after it is cut off and restarted'
+    ])
       test(`${what}, of which it has ${nodes}`, async () => {
         await using network = await started({ nodes, n: nodes + 1, r: 1, w: 1 })
         await network.node.put('k', { value: 'alive', ttl: '2d' })

@@ -47,9 +47,21 @@ async function start(nodes = 3) {
     return result
   }
   const heard = async (id: string) =>
-    (await call(id, 'state')).answers.map(({ error, resent }) => error?.code ?? (resent ? 'resent' : 'ok'))
+    (await call(id, 'state')).answers.map(
+      ({ error, resent }) => error?.code ?? (resent ? 'resent' : 'ok')
+    )
   const kept = async () => (await failed.list()).sends
-  return { network, node, shop, call, failed, resend, heard, kept, [Symbol.asyncDispose]: network.close }
+  return {
+    network,
+    node,
+    shop,
+    call,
+    failed,
+    resend,
+    heard,
+    kept,
+    [Symbol.asyncDispose]: network.close
+  }
 }
 
 const ONE = { resent: 1, needForce: 0, skipped: 0 }
@@ -94,7 +106,10 @@ test('a failed webhook outlasts crashes, is resent with its key, and its sender 
       resent: true
     }
   ])
-  assert.deepEqual([await world.kept(), (await node.ordered.inspect('order/a')).outbox], [[], undefined])
+  assert.deepEqual(
+    [await world.kept(), (await node.ordered.inspect('order/a')).outbox],
+    [[], undefined]
+  )
 })
 
 test('a resend gets a new key on request, is silent if it is cancelled, and reaches no successor of its sender', async () => {
@@ -115,7 +130,10 @@ test('a resend gets a new key on request, is silent if it is cancelled, and reac
   await world.call('b', 'pay')
   assert.deepEqual(await world.resend({ key: 'order/b' }), ONE)
   const [first, second, third] = shop.requests.map(({ id }) => id)
-  assert.deepEqual([first === second, first === third, await world.heard('b')], [false, true, ['ok']])
+  assert.deepEqual(
+    [first === second, first === third, await world.heard('b')],
+    [false, true, ['ok']]
+  )
 })
 
 test('a failed message is resent only by force, and takes effect once', async () => {
@@ -153,7 +171,8 @@ test('an export keeps what has failed and what was resent apart', async () => {
   const sends: ExportedSend[] = []
   const { ordered } = world.node
   for (let page = await ordered.export(); ; page = await ordered.export(page.next)) {
-    for (const entry of page.objects) await other.node.ordered.import(entry.key, entry.versions, entry)
+    for (const entry of page.objects)
+      await other.node.ordered.import(entry.key, entry.versions, entry)
     sends.push(...(page.sends ?? []))
     if (page.next === undefined) break
   }

@@ -36,7 +36,8 @@ async function start(ordered: boolean, first: string, nodes = 1) {
   await deploy(first)
   const objects = ordered ? node.ordered : node
   const timers = async () => (await objects.inspect('lot/one')).versions[0]?.timers ?? []
-  const log = async () => JSON.stringify(await (ordered ? network.ordered : network).logs('lot/one'))
+  const log = async () =>
+    JSON.stringify(await (ordered ? network.ordered : network).logs('lot/one'))
   return {
     network,
     node,
@@ -64,7 +65,10 @@ for (const ordered of [true, false]) {
     }
     const { timersFailing, failingTimers } = await node.classes.status('lot')
     assert.deepEqual(
-      [timersFailing, ...failingTimers.map(({ id, name, failures }) => `${id} ${name} ${failures}`)],
+      [
+        timersFailing,
+        ...failingTimers.map(({ id, name, failures }) => `${id} ${name} ${failures}`)
+      ],
       [2, 'one bill 8', 'one close 8']
     )
     await world.deploy(WORKS)
@@ -73,7 +77,9 @@ for (const ordered of [true, false]) {
     assert.deepEqual(ticks.map(({ name }) => name).sort(), ['bill', 'close'])
     assert.equal(ticks.find(({ name }) => name === 'bill')?.due, first)
     const every = 30 * 86_400_000
-    assert.deepEqual(await world.timers(), [{ name: 'bill', due: first + every, every, on: 'primary' }])
+    assert.deepEqual(await world.timers(), [
+      { name: 'bill', due: first + every, every, on: 'primary' }
+    ])
     assert.equal((await node.classes.status('lot')).timersFailing, 0)
   })
 
@@ -84,7 +90,10 @@ for (const ordered of [true, false]) {
     for (let count = 0; count < 16; count++) {
       // The last ones take the room of retries.
       if (count === 7) await network.advance('2m')
-      await lot.start(`bill${count}`, count < 7 ? { at, every: '30d' } : { after: '5s', every: '30d' })
+      await lot.start(
+        `bill${count}`,
+        count < 7 ? { at, every: '30d' } : { after: '5s', every: '30d' }
+      )
     }
     await network.advance('10m')
     node.crash()

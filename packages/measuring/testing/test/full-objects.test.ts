@@ -66,7 +66,9 @@ test('an object grows to its limit, is refused more, and can then be read, shrun
   await here.put('board', { value: { remove: 0 }, update: true })
   assert.equal(await count(), full - 1)
 
-  const holder = network.nodes.find(({ id }) => id === network.replicas('board')[0]?.node) as TestNode
+  const holder = network.nodes.find(
+    ({ id }) => id === network.replicas('board')[0]?.node
+  ) as TestNode
   const others = network.nodes.filter((node) => node !== holder)
   const helper = others.find(({ id }) =>
     network.replicas('board').every(({ node }) => node !== id)
@@ -93,7 +95,10 @@ test('a test network takes the limits of nodes', async () => {
     limits: { stateBytes: 300_000, codeBytes: 100_000, memoryBytes: 1_000_000 }
   })
   const [here] = network.nodes as [TestNode]
-  const code = "export default { onPut() { this.text = 'x'.repeat(200000) } } //".padEnd(100_000, '.')
+  const code = "export default { onPut() { this.text = 'x'.repeat(200000) } } //".padEnd(
+    100_000,
+    '.'
+  )
   await here.put('k', { code })
   assert.equal(((await here.get('k')).value as { text: string }).text.length, 200_000)
   await assert.rejects(here.put('other', { code: `${code}.` }), { code: 'CODE_TOO_LARGE' })

@@ -13,7 +13,14 @@ const COUNTER = `export default {
 }`
 
 test('a full replica takes updates and ticks of the same size', async () => {
-  await using network = await createTestNetwork({ open: true, nodes: 2, n: 3, r: 1, w: 2, story: false })
+  await using network = await createTestNetwork({
+    open: true,
+    nodes: 2,
+    n: 3,
+    r: 1,
+    w: 2,
+    story: false
+  })
   const small = await network.join({ storageBytes: 6_000 })
   await network.advance('1m')
   const node = network.nodes[0]!
@@ -34,9 +41,20 @@ test('a full replica takes updates and ticks of the same size', async () => {
 
 test('an object takes no more room when its owner creates it again', async () => {
   const asOwner = { owned: true, ownerKey: createOperatorKey().privateKey }
-  await using network = await createTestNetwork({ open: true, nodes: 1, n: 1, r: 1, w: 1, story: false })
+  await using network = await createTestNetwork({
+    open: true,
+    nodes: 1,
+    n: 1,
+    r: 1,
+    w: 1,
+    story: false
+  })
   const create = () =>
-    network.nodes[0]!.put('k', { code: 'export default { onDelete: () => false }', ttl: '1m', ...asOwner })
+    network.nodes[0]!.put('k', {
+      code: 'export default { onDelete: () => false }',
+      ttl: '1m',
+      ...asOwner
+    })
   await create()
   const { objectBytes } = (await network.nodes[0]!.inspect('k')).spent.storage
   await network.advance('2m')

@@ -71,18 +71,31 @@ test('queries and counts equal a scan, at a node that is no member of most group
       [...changed].map((id) => {
         if (model.delete(id) && prng.chance(0.2)) return world.a.ordered.delete(`lot/${id}`)
         const tags = sellers.filter(() => prng.chance(0.3))
-        model.set(id, { open: prng.chance(0.8), seller: prng.pick(sellers), price: prng.pick(prices), tags })
+        model.set(id, {
+          open: prng.chance(0.8),
+          seller: prng.pick(sellers),
+          price: prng.pick(prices),
+          tags
+        })
         return world.set(id, model.get(id)!)
       })
     )
     const [seller, gte, lt] = [prng.pick(sellers), prng.pick(prices), prng.pick(prices)]
-    const [reverse, limit, node] = [prng.chance(0.5), prng.pick([1, 3, 100]), prng.pick(world.network.nodes)]
+    const [reverse, limit, node] = [
+      prng.chance(0.5),
+      prng.pick([1, 3, 100]),
+      prng.pick(world.network.nodes)
+    ]
     const open = [...model]
       .filter(([, one]) => one.open)
       .sort(([i, x], [j, y]) => order(x.seller, y.seller) || x.price - y.price || order(i, j))
     for (const [index, where, found] of [
       ['price', {}, open],
-      ['price', { seller: { prefix: 'an' } }, open.filter(([, one]) => one.seller.startsWith('an'))],
+      [
+        'price',
+        { seller: { prefix: 'an' } },
+        open.filter(([, one]) => one.seller.startsWith('an'))
+      ],
       [
         'price',
         { seller, price: { gte, lt } },
@@ -118,7 +131,10 @@ test('a call that an index cannot hold fails, and changes nothing', async () => 
   await using world = await start()
   await world.set('one', { price: 1 })
   for (const [refused, message] of [
-    [() => world.set('one', { seller: 'x'.repeat(2_000) }), /index price .* the key takes 2002 bytes/],
+    [
+      () => world.set('one', { seller: 'x'.repeat(2_000) }),
+      /index price .* the key takes 2002 bytes/
+    ],
     [() => world.set('one', { price: '2' }), /price must be a number, and is a string/],
     [() => world.set('new', { price: new Date(0) }), /price must be a number, and is a date/],
     [() => world.set('one', { price: {} }), /price is an object/],
@@ -135,10 +151,17 @@ test('a call that an index cannot hold fails, and changes nothing', async () => 
 test('a call is refused also while it upgrades its instance, but the upgrade itself is not', async () => {
   await using world = await start('')
   await world.fill(200)
-  await world.deploy(INDEXES, `onUpgrade() { if (this.price === 7) this.title = 'x'.repeat(5_000) }`)
+  await world.deploy(
+    INDEXES,
+    `onUpgrade() { if (this.price === 7) this.title = 'x'.repeat(5_000) }`
+  )
   const late = upTo(200).slice(-20)
-  const outcomes = await Promise.allSettled(late.map((id) => world.set(id, { seller: 'x'.repeat(2_000) })))
-  assert.ok(outcomes.every((one) => one.status === 'rejected' && one.reason.code === 'INDEX_KEY_INVALID'))
+  const outcomes = await Promise.allSettled(
+    late.map((id) => world.set(id, { seller: 'x'.repeat(2_000) }))
+  )
+  assert.ok(
+    outcomes.every((one) => one.status === 'rejected' && one.reason.code === 'INDEX_KEY_INVALID')
+  )
   await world.network.until(async () => (await world.a.classes.status('lot')).outdated === 0)
   assert.deepEqual(
     (await world.b.classes.indexes('lot'))[0]?.failures.map(({ id }) => id),
@@ -153,7 +176,10 @@ test('a query that does not fit is refused', async () => {
   const { next } = await world.b.classes.query('lot', 'price', { limit: 1 })
   await assert.rejects(world.ids('prize'), { code: 'INDEX_UNKNOWN', message: /it has price, tags/ })
   await assert.rejects(world.b.classes.count('lots', 'price'), { code: 'CLASS_UNKNOWN' })
-  await assert.rejects(world.b.classes.query('lot', 'tags', { after: next }), /not the "next" of a page/)
+  await assert.rejects(
+    world.b.classes.query('lot', 'tags', { after: next }),
+    /not the "next" of a page/
+  )
   for (const [query, message] of [
     [{ where: { seller: undefined } }, /seller is undefined in "where"/],
     [{ where: { title: 'x' } }, /no field "title"/],
@@ -173,7 +199,9 @@ test('a query that does not fit is refused', async () => {
 })
 
 test('a cursor serves any query in its order, but a live page refuses borders that its query cannot have', async () => {
-  await using world = await start(`${INDEXES}, closed: { where: { open: false }, key: ['seller', 'price'] }`)
+  await using world = await start(
+    `${INDEXES}, closed: { where: { open: false }, key: ['seller', 'price'] }`
+  )
   await world.fill(3)
   const page = (query: IndexQuery, index = 'price') =>
     world.b.classes.query('lot', index, { limit: 1, ...query })
@@ -183,7 +211,10 @@ test('a cursor serves any query in its order, but a live page refuses borders th
   assert.equal((await page({ after: plain })).items[0]?.id, 'l2')
   const { next: first } = await page({ where })
   const after = `${first}.${plain}`
-  assert.equal((await page({ where: { ...where, price: { gte: 0.5 } }, after, limit: 5 })).items[0]?.id, 'l1')
+  assert.equal(
+    (await page({ where: { ...where, price: { gte: 0.5 } }, after, limit: 5 })).items[0]?.id,
+    'l1'
+  )
   for (const other of [
     () => page({ where, after, reverse: true }),
     () => page({ where: { ...where, seller: 'ann' }, after }),
@@ -226,10 +257,17 @@ test('an index is built while the class serves, and names the instances that it 
   assert.equal((await world.b.classes.indexes('lot'))[0]?.state, 'building')
   const moved = upTo(900).filter((_, at) => at % 9 === 0)
   for (const id of moved) await world.set(id, { seller: 'zoe' })
-  assert.deepEqual(await world.ids('price'), [...upTo(900).filter((id) => !moved.includes(id)), ...moved])
+  assert.deepEqual(await world.ids('price'), [
+    ...upTo(900).filter((id) => !moved.includes(id)),
+    ...moved
+  ])
   assert.equal((await world.b.classes.query('lot', 'price')).unindexed, 1)
-  const [{ state, entries, scanned, failures } = assert.fail()] = await world.b.classes.indexes('lot')
-  assert.deepEqual([state, entries, scanned, failures.map(({ id }) => id)], ['ready', 900, 901, ['odd']])
+  const [{ state, entries, scanned, failures } = assert.fail()] =
+    await world.b.classes.indexes('lot')
+  assert.deepEqual(
+    [state, entries, scanned, failures.map(({ id }) => id)],
+    ['ready', 900, 901, ['odd']]
+  )
   await world.call('odd', 'raise')
   await world.set('odd', { seller: 'mended' })
   assert.deepEqual(await world.b.classes.query('lot', 'price', { where: { seller: 'mended' } }), {
@@ -241,7 +279,8 @@ test('a changed definition serves when its deploy returns, and the former one st
   await using world = await start(`price: { key: ['price'] }`)
   await world.fill(120)
   const states = async () => (await world.b.classes.indexes('lot')).map(({ state }) => state)
-  const first = async () => (await world.b.classes.query('lot', 'price', { limit: 1 })).items[0]?.fields
+  const first = async () =>
+    (await world.b.classes.query('lot', 'price', { limit: 1 })).items[0]?.fields
   await world.deploy(`price: { key: ['price'], with: ['title'] }`, '', 50)
   assert.deepEqual(await first(), { price: 0, title: 'lot 0' })
   await world.network.advance('10s')

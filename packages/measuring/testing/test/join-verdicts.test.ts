@@ -26,7 +26,8 @@ test('onJoin refuses by returning any falsy value, and admits if it returns no v
       }
     }`)
   await node.classes.deploy('club', { code })
-  const join = (from: Pick<typeof node, 'room'>, ...args: string[]) => from.room('club', 'a', { args }).ready
+  const join = (from: Pick<typeof node, 'room'>, ...args: string[]) =>
+    from.room('club', 'a', { args }).ready
   for (const how of ['and', 'async', 'password', 'strict base']) {
     await assert.rejects(join(node, how, ''), { code: 'REFUSED', message: /falsy value/ }, how)
     await join(node.as('ann'), how, 'sesame')

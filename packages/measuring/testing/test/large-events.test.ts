@@ -43,7 +43,13 @@ const CATALOG = `import { comet, indexes } from 'halley-dht/object'
 
 async function start(nodes: number) {
   const majority = Math.min(nodes, 2)
-  const network = await createTestNetwork({ nodes, n: nodes, r: majority, w: majority, story: false })
+  const network = await createTestNetwork({
+    nodes,
+    n: nodes,
+    r: majority,
+    w: majority,
+    story: false
+  })
   const node = network.nodes[0] as TestNode
   await node.classes.deploy('catalog', { code: await classCode(CATALOG) })
   const call = async (method: string, ...args: Value[]) =>
@@ -70,7 +76,10 @@ for (const nodes of [3, 1])
 test('a call whose sends do not fit beside its state or its result is refused, and changes nothing', async () => {
   await using started = await start(3)
   const { network, call, restart } = started
-  const refusal = { code: 'VALUE_TOO_LARGE', message: /the sends and the result of the event take \d+ bytes/ }
+  const refusal = {
+    code: 'VALUE_TOO_LARGE',
+    message: /the sends and the result of the event take \d+ bytes/
+  }
   await assert.rejects(call('publish', 64, 1_000_000, 0), refusal)
   await assert.rejects(call('publish', 64, 1, 1_000_000), refusal)
   assert.deepEqual(await call('visit'), [1, null, 0])
@@ -105,7 +114,10 @@ test('a batch of calls with many small rows leaves room for its indexes', async 
 test('a message is refused if its arguments are nested too deeply for its receiver', async () => {
   await using started = await start(1)
   const { network, call } = started
-  await assert.rejects(call('nest', 63), { code: 'VALUE_INVALID', message: /nested deeper than 64 levels/ })
+  await assert.rejects(call('nest', 63), {
+    code: 'VALUE_INVALID',
+    message: /nested deeper than 64 levels/
+  })
   await call('nest', 62)
   await network.advance('1s')
   assert.equal(await call('heard'), 1)

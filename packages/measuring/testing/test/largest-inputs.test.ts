@@ -57,7 +57,14 @@ for (const kind of ['ordered', 'always-writable'])
     for (const [at, node] of nodes.entries()) {
       const idempotencyKey = `${at}`.repeat(IDEMPOTENCY_KEY_CHARACTERS)
       const ifMatch = Array<string>(CONDITION_CONTEXTS).fill(context)
-      const put = { ...CALLER, idempotencyKey, context, ifMatch, ttl: TTL_MS, value: `${at}`.repeat(MIB) }
+      const put = {
+        ...CALLER,
+        idempotencyKey,
+        context,
+        ifMatch,
+        ttl: TTL_MS,
+        value: `${at}`.repeat(MIB)
+      }
       context = (await objects(node).put(key, put)).context
     }
     await restart()
@@ -103,8 +110,15 @@ test('the largest call, with its rows, timers, index entry, message and result',
   await restart()
   for (const node of nodes) {
     assert.ok((await fill(node, '0')) === '0'.repeat(1_048_500), 'a retry gets the stored result')
-    assert.deepEqual(await call(node, 'summary', [], node.id), [4, 1_040_000, '3', '3'.repeat(65_533)])
-    const { items } = await node.classes.query('largest', 'names', { where: { name: '3'.repeat(760) } })
+    assert.deepEqual(await call(node, 'summary', [], node.id), [
+      4,
+      1_040_000,
+      '3',
+      '3'.repeat(65_533)
+    ])
+    const { items } = await node.classes.query('largest', 'names', {
+      where: { name: '3'.repeat(760) }
+    })
     assert.deepEqual(items, [{ id, fields: { name: '3'.repeat(760), note: '3'.repeat(4_080) } }])
     assert.equal((await node.ordered.inspect(`largest/${id}`)).versions.length, 1)
   }

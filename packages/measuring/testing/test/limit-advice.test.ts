@@ -21,7 +21,10 @@ async function begin(options: TestNetworkOptions = {}) {
 }
 
 /** Repeats a request until it fails, which it must do with this code. */
-async function reach(code: string, request: (at: number) => Promise<unknown>): Promise<HalleyError> {
+async function reach(
+  code: string,
+  request: (at: number) => Promise<unknown>
+): Promise<HalleyError> {
   for (let at = 0; at < 2_000; at++) {
     const error = await request(at).then(
       () => undefined,
@@ -54,7 +57,9 @@ test('more siblings than a record holds: put with the context of a get', async (
   for (const one of network.nodes) network.partition([one])
   await network.advance('20s')
   for (const one of network.nodes)
-    await reach('SIBLINGS_FULL', (at) => one.put('k', { value: [`${one.id} ${at}`], context: ofNothing }))
+    await reach('SIBLINGS_FULL', (at) =>
+      one.put('k', { value: [`${one.id} ${at}`], context: ofNothing })
+    )
   network.heal()
   await network.advance('1m')
   // A record takes the remaining versions only after the first round has made room.
@@ -91,7 +96,8 @@ test('BUDGET_EXCEEDED: wait as long as it says, or replace the code through any 
   const { network, node } = all
   const other = network.nodes[1] as TestNode
   const asOwner = { owned: true, ownerKey: createOperatorKey().privateKey }
-  const object = (body: string) => `export default { onDelete: () => false, onUpdate(text) { ${body} } }`
+  const object = (body: string) =>
+    `export default { onDelete: () => false, onUpdate(text) { ${body} } }`
   await node.put('k', { code: object('this.text = text'), ...asOwner })
   const overspend = () =>
     reach('BUDGET_EXCEEDED', async (at) => {
@@ -129,7 +135,8 @@ test('STATE_TOO_LARGE: a full instance moves what grows into rows', async () => 
 
 test('STATE_TOO_LARGE: a full object gets code that shrinks it', async () => {
   await using all = await begin({ open: true })
-  const object = (more: string) => `export default { text: '', onGet() { return this.text.length }, ${more} }`
+  const object = (more: string) =>
+    `export default { text: '', onGet() { return this.text.length }, ${more} }`
   await all.node.put('k', { code: object("onUpdate(bytes) { this.text += 'x'.repeat(bytes) }") })
   for (const value of [10_000, 500, 20, 1])
     await reach('STATE_TOO_LARGE', () => all.node.put('k', { value, update: true }))
@@ -260,7 +267,9 @@ test('SCAN_EXCEEDED: put the field of the filter into the key of an index', asyn
   await deploy("{ key: ['marks'], with: ['owner'] }")
   for (let at = 0; at < 11; at++) await classes.call('shop', `${at}`, 'set', [`owner-${at}`])
   const owner = 'owner-3'
-  await assert.rejects(classes.count('shop', 'marked', { filter: { owner } }), { code: 'SCAN_EXCEEDED' })
+  await assert.rejects(classes.count('shop', 'marked', { filter: { owner } }), {
+    code: 'SCAN_EXCEEDED'
+  })
   await deploy("{ key: ['owner', 'marks'] }")
   await all.network.advance('30s')
   assert.equal(await classes.count('shop', 'marked', { where: { owner } }), 1_000)

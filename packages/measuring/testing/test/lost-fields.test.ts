@@ -13,7 +13,10 @@ const stateOf = async (key: string) => (await node.get(key)).value
 
 test('an object that onPut or onUpdate returns has to have all properties of this', async () => {
   const lacksNotes = invalid(/without the property notes.*comet\.answer.*delete from `this`/)
-  await assert.rejects(node.put('a', object('notes: [], onPut() { return { ok: true } }')), lacksNotes)
+  await assert.rejects(
+    node.put('a', object('notes: [], onPut() { return { ok: true } }')),
+    lacksNotes
+  )
   const onUpdate = `async onUpdate({ drops, result }) { if (drops) delete this.notes; return result }`
   await node.put('a', object(`notes: ['a'], ${onUpdate}`))
   const send = (value: object) => node.put('a', { value, update: true })
@@ -26,8 +29,14 @@ test('an object that onPut or onUpdate returns has to have all properties of thi
 })
 
 test('onPut may drop what its creator has sent, but not what it has set itself', async () => {
-  const creation = (body: string) => ({ ...object(`n: 0, onPut() { ${body} }`), value: { role: 'admin' } })
-  await assert.rejects(node.put('f', creation('this.at = 1; return { n: 1 }')), invalid(/property at/))
+  const creation = (body: string) => ({
+    ...object(`n: 0, onPut() { ${body} }`),
+    value: { role: 'admin' }
+  })
+  await assert.rejects(
+    node.put('f', creation('this.at = 1; return { n: 1 }')),
+    invalid(/property at/)
+  )
   await node.put('f', creation('return { n: 1 }'))
   assert.deepEqual(await stateOf('f'), { n: 1 })
 })
@@ -35,7 +44,10 @@ test('onPut may drop what its creator has sent, but not what it has set itself',
 test('an object that onUpgrade returns has to have the declared properties that had data', async () => {
   await node.put('b', object(`name: 'Ann', credits: 500`))
   const upgrade = (result: string) =>
-    node.deploy('b', object(`shown: '', credits: 10, added: 1, onUpgrade(old) { return ${result} }`))
+    node.deploy(
+      'b',
+      object(`shown: '', credits: 10, added: 1, onUpgrade(old) { return ${result} }`)
+    )
   await assert.rejects(upgrade('{ shown: old.name }'), invalid(/without the property credits/))
   await upgrade('{ shown: old.name, credits: old.credits }')
   assert.deepEqual(await stateOf('b'), { shown: 'Ann', credits: 500 })
@@ -49,7 +61,10 @@ test('a creation or an upgrade cannot leave undefined in a property with an init
   await node.put('d', object(`name: 'Ann'`))
   const renamed = `shown: '', onUpgrade(old) { this.shown = old.name; delete this.name }`
   await node.deploy('d', object(renamed))
-  await assert.rejects(node.deploy('d', object(`${renamed}, more: 1`)), invalid(/undefined in shown/))
+  await assert.rejects(
+    node.deploy('d', object(`${renamed}, more: 1`)),
+    invalid(/undefined in shown/)
+  )
   assert.deepEqual(await stateOf('d'), { shown: 'Ann' })
 })
 

@@ -27,7 +27,10 @@ export default class Meeting {
     )
     if (!(await crypto.subtle.verify('HMAC', key, signature, bytes(body))))
       throw new Error('the signature is wrong')
-    return [EUROS.format(JSON.parse(body).amount), this.guests.filter((guest) => guest === 'payer').length]
+    return [
+      EUROS.format(JSON.parse(body).amount),
+      this.guests.filter((guest) => guest === 'payer').length
+    ]
   }
 
   nextDay(start: string) {

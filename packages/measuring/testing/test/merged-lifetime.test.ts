@@ -215,7 +215,10 @@ describe('an absolute lifetime', () => {
     await using k = await emptiedAndFilled(union(`this.replication = { lifetime: { at: 'soon' } }`))
     await k.heal()
     assert.equal((await k.answers()).length, 2)
-    assert.match(JSON.stringify(k.network.logs('k')), /DURATION_INVALID.*lifetime\.at must be a Date/)
+    assert.match(
+      JSON.stringify(k.network.logs('k')),
+      /DURATION_INVALID.*lifetime\.at must be a Date/
+    )
   })
 
   test('can be set and cleared by any handler, within the limit of the node', async () => {
@@ -244,7 +247,10 @@ describe('if a request is the first to find that the merged object has ended', (
     assert.deepEqual(await k.answers(), [])
     await k.network.advance('10s')
     const [end, ...others] = await expiryOf(k)
-    assert.ok(others.length === 0 && end! >= met, 'the merge is stored, and its grace time begins now')
+    assert.ok(
+      others.length === 0 && end! >= met,
+      'the merge is stored, and its grace time begins now'
+    )
   })
 
   for (const [lifetime, ms] of [
@@ -268,7 +274,8 @@ describe('if a request is the first to find that the merged object has ended', (
       ${union(ENDED)}
     }`)
     await k.left.classes.deploy('cart', { code })
-    const add = (node: Sides['left']) => node.object<{ add(item: string): number }>('cart', 'k').add(node.id)
+    const add = (node: Sides['left']) =>
+      node.object<{ add(item: string): number }>('cart', 'k').add(node.id)
     await add(k.left)
     await k.split()
     await Promise.all([add(k.left), add(k.right)])

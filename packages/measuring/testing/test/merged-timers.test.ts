@@ -55,7 +55,9 @@ describe('onMerge', () => {
   })
 
   test('sets a timer that one side has cleared, for exactly its time', async () => {
-    await using k = await crossed(`comet.setTimer('flush', { at: new Date(all[0].writtenAt + 300_000) })`)
+    await using k = await crossed(
+      `comet.setTimer('flush', { at: new Date(all[0].writtenAt + 300_000) })`
+    )
     const { writtenAt } = (await k.left.inspect('k')).versions[0]!
     await k.heal()
     assert.ok(Math.abs((await timersOf(k))[0]!.due - writtenAt - 300_000) < 1_000)
@@ -73,10 +75,13 @@ describe('onMerge', () => {
 
   test('does not make all homes tick at once with a time that has passed', async () => {
     const inMerge = `if (this.waiting().length > 0) comet.setTimer('flush', { at: 0 })`
-    await using k = await twoSides(queue({ timer: "{ after: '1h' }", inMerge, inTimer: 'comet.log(name)' }), {
-      nodes: 3,
-      n: 3
-    })
+    await using k = await twoSides(
+      queue({ timer: "{ after: '1h' }", inMerge, inTimer: 'comet.log(name)' }),
+      {
+        nodes: 3,
+        n: 3
+      }
+    )
     await k.split()
     await send(k.left, { add: 'a' })
     await send(k.right, { add: 'b' })
@@ -176,7 +181,10 @@ describe('a timer that has run only on the other side', () => {
     })
 
   test('runs at one home only, however long ago it was due', async () => {
-    await using k = await twoSides(queue({ inTimer: 'comet.log(this.waiting())' }), { nodes: 3, n: 3 })
+    await using k = await twoSides(queue({ inTimer: 'comet.log(this.waiting())' }), {
+      nodes: 3,
+      n: 3
+    })
     await send(k.left, { add: 'a' })
     await k.split()
     await send(k.left, { add: 'b' })
@@ -270,7 +278,9 @@ describe('a timer that has run only on the other side', () => {
 
   test('is due when the sides meet, while the other timers keep their times', async () => {
     await using k = await missed(slow('comet.log(arguments[0].due)'), { set: ONCE })
-    const [flush] = (await k.left.inspect('k')).versions[0]!.timers!.filter(({ name }) => name === 'flush')
+    const [flush] = (await k.left.inspect('k')).versions[0]!.timers!.filter(
+      ({ name }) => name === 'flush'
+    )
     const downAt = k.network.time
     await k.returnAfter('5m')
     assert.ok(Number(k.network.logs('k').at(-1)!.text) > downAt + 300_000)
@@ -293,7 +303,9 @@ for (const [what, setters, options] of [
     await send(k.left, { add: 'a' })
     await send(k.right, { add: 'b' })
     await k.network.advance('2m')
-    const late = (await k.left.inspect('k')).versions[0]!.timers!.find(({ name }) => name === 'late')!
+    const late = (await k.left.inspect('k')).versions[0]!.timers!.find(
+      ({ name }) => name === 'late'
+    )!
     await k.meet()
     for (const node of k.network.nodes) node.crash()
     await k.network.advance('5m')

@@ -77,7 +77,8 @@ await node.classes.deploy('shop', { code: await classCode(SHOP) })
 
 const call = (id: string, method: string, ...args: unknown[]) =>
   node.object<AnyClass>('shop', id)[method]!(...args)
-const stateOf = async (id: string) => (await call(id, 'read')) as { balance: number; items: unknown[] }
+const stateOf = async (id: string) =>
+  (await call(id, 'read')) as { balance: number; items: unknown[] }
 
 test('a rejection that nothing handles fails the call, which then changes nothing', async () => {
   await assert.rejects(call('a', 'withdraw', 500), { code: 'TOO_MUCH', message: 'too much' })
@@ -131,7 +132,10 @@ test('what is no value is refused with its place', async () => {
   }
   const refused = (method: string, name: string, text: string) =>
     assert.rejects(call('f', method, name), ({ code, message }: HalleyError) => {
-      assert.ok(code === 'VALUE_INVALID' && message.includes(text), `${method} ${name}: ${code} ${message}`)
+      assert.ok(
+        code === 'VALUE_INVALID' && message.includes(text),
+        `${method} ${name}: ${code} ${message}`
+      )
       return true
     })
   const kinds = {
@@ -142,11 +146,13 @@ test('what is no value is refused with its place', async () => {
     nan: 'NaN'
   }
   for (const [method, place] of Object.entries(places))
-    for (const [name, kind] of Object.entries(kinds)) await refused(method, name, `${place} is ${kind}`)
+    for (const [name, kind] of Object.entries(kinds))
+      await refused(method, name, `${place} is ${kind}`)
 })
 
 test('an instance of a class becomes a plain object, and the log says once what it loses', async () => {
-  const warnings = (id: string) => network.ordered.logs(`shop/${id}`).map(({ text }) => text.split(';')[0])
+  const warnings = (id: string) =>
+    network.ordered.logs(`shop/${id}`).map(({ text }) => text.split(';')[0])
   await call('h', 'keep', 'point')
   assert.deepEqual(await call('h', 'give', 'money'), { it: { cents: 1 } })
   assert.deepEqual(warnings('h'), [])

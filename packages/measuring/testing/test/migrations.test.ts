@@ -62,7 +62,12 @@ test('each row is migrated once, although all nodes crash in turn', async (t) =>
     if ((await instance.census()).pending.length === 0) break
   }
   await network.advance('20s')
-  assert.deepEqual(await instance.census(), { old: 0, moved: 10_000, seen: sumBelow(10_000), pending: [] })
+  assert.deepEqual(await instance.census(), {
+    old: 0,
+    moved: 10_000,
+    seen: sumBelow(10_000),
+    pending: []
+  })
   assert.deepEqual((await node.ordered.inspect('shop/a')).versions[0]?.timers ?? [], [])
 })
 
@@ -101,7 +106,12 @@ test('a migration that throws waits for the fix, and the timers of the class go 
   assert.deepEqual((await node.classes.list())[0]?.migrating, { instances: 1, failing: 1 })
   await node.classes.deploy('shop', { code: await shop(MOVE, timers) })
   await network.advance('20s')
-  assert.deepEqual(await instance.census(), { old: 0, moved: 1_000, seen: sumBelow(1_000), pending: [] })
+  assert.deepEqual(await instance.census(), {
+    old: 0,
+    moved: 1_000,
+    seen: sumBelow(1_000),
+    pending: []
+  })
 })
 
 test('a rollback stops a migration, and it continues when it returns', async (t) => {
@@ -109,7 +119,10 @@ test('a rollback stops a migration, and it continues when it returns', async (t)
   const counting = 'count: { each(_, shop) { shop.seen++ } }'
   await node.classes.deploy('shop', { code: await shop(counting) })
   assert.equal((await instance.census()).seen, 200)
-  assert.match((await node.classes.rollback('shop')).warnings?.join() ?? '', /the migration count is gone/)
+  assert.match(
+    (await node.classes.rollback('shop')).warnings?.join() ?? '',
+    /the migration count is gone/
+  )
   await network.advance('20s')
   assert.equal((await instance.census()).seen, 200)
   assert.equal((await node.classes.status('shop')).timersFailing, 0)
@@ -130,7 +143,8 @@ test('neither warnings nor dry runs show the timer and the field of a migration'
     /onTimer is gone/.test((await node.classes.deploy('shop', { code })).warnings?.join() ?? '')
   const timed = await shop(idle, 'onTimer() {}')
   const warned = []
-  for (const code of [migrating, plain, timed, plain, timed, migrating]) warned.push(await warns(code))
+  for (const code of [migrating, plain, timed, plain, timed, migrating])
+    warned.push(await warns(code))
   assert.deepEqual(warned, [false, false, false, true, false, true])
 })
 
@@ -144,8 +158,16 @@ test('a class is upgrading until its migrations have ended, and its status shows
     migrations: [{ id: 'a', name: 'cents', after: 'order/000004' }]
   })
   await network.until(async () => (await view())?.state === 'current')
-  assert.deepEqual(await instance.census(), { old: 0, moved: 1_000, seen: sumBelow(1_000), pending: [] })
-  assert.equal((await view())?.migrating ?? (await node.classes.status('shop')).migrating, undefined)
+  assert.deepEqual(await instance.census(), {
+    old: 0,
+    moved: 1_000,
+    seen: sumBelow(1_000),
+    pending: []
+  })
+  assert.equal(
+    (await view())?.migrating ?? (await node.classes.status('shop')).migrating,
+    undefined
+  )
 })
 
 const CENTS = 'cents: { batch: 2, each: ({ key, value }) => comet.rows.put(key, value * 100) }'

@@ -22,7 +22,10 @@ test('a put and a deploy refuse a misspelt handler or option, and store nothing'
       for (const key of ['free', 'taken'])
         await assert.rejects(store.deploy(key, objectWith(members)), { message })
     }
-    assert.deepEqual([(await store.get('free')).found, (await store.get('taken')).value], [false, 1])
+    assert.deepEqual(
+      [(await store.get('free')).found, (await store.get('taken')).value],
+      [false, 1]
+    )
   }
 })
 
@@ -43,7 +46,9 @@ test('stored code with such mistakes runs, and can be put and deployed again', a
 test('a class with a misspelt handler or option is refused', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   const deploy = async (members: string) =>
-    network.nodes[0]!.classes.deploy('shop', { code: await classCode(`export default class { ${members} }`) })
+    network.nodes[0]!.classes.deploy('shop', {
+      code: await classCode(`export default class { ${members} }`)
+    })
   for (const [members, message] of [
     ['private ondelete() { return false }', /ondelete is not a handler: write onDelete/],
     ["replication = { lifeTime: '1h' }", /"lifeTime".*"lifetime"/],
@@ -75,7 +80,10 @@ test('an unknown option in a variable fails a call of a class, and changes nothi
     ['find', { unreachible: true }, /lookup\(\) has no option "unreachible".*"unreachable"/]
   ] as const)
     await assert.rejects(classes.call('hall', 'a', method, [options]), { message })
-  await assert.rejects(classes.call('hall', 'a', 'tell', [{}], { usr: 'ann' } as never), /is "user"$/)
+  await assert.rejects(
+    classes.call('hall', 'a', 'tell', [{}], { usr: 'ann' } as never),
+    /is "user"$/
+  )
   await classes.call('hall', 'a', 'wait', [{ every: '1h', on: 'primary' }])
   assert.equal((await classes.call('hall', 'a', 'tell', [{ to: [], except: [] }])).value, 1)
 })

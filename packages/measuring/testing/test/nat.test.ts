@@ -36,7 +36,13 @@ describe('test network: NAT', () => {
   })
 
   it('two nodes behind NAT cannot reach each other', async () => {
-    await using network = await createTestNetwork({ nodes: 2, n: 2, w: 1, r: 1, behindNat: ['n0', 'n1'] })
+    await using network = await createTestNetwork({
+      nodes: 2,
+      n: 2,
+      w: 1,
+      r: 1,
+      behindNat: ['n0', 'n1']
+    })
     const { nodes, replicas } = network
     await nodes[0]!.put('k', { value: 1 })
     assert.deepEqual(

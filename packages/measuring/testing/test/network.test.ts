@@ -127,7 +127,9 @@ describe('test network: time', () => {
     const story = (seed: string) =>
       within({ nodes: 4, seed, loss: 0.05 }, async (network) => {
         await network.nodes[0]!.put('clock', { code: CLOCK })
-        const answers = await Promise.all(network.nodes.map(async (node) => (await node.get('clock')).value))
+        const answers = await Promise.all(
+          network.nodes.map(async (node) => (await node.get('clock')).value)
+        )
         await network.advance('30s')
         return [answers, network.story()]
       })
@@ -147,7 +149,8 @@ describe('test network: cost', () => {
     })
     await within({ nodes: 3 }, async ({ nodes: [node] }) => {
       await node!.put('visits', { code: COUNTER })
-      for (let visit = 1; visit <= 30; visit++) assert.equal((await node!.get('visits')).value, visit)
+      for (let visit = 1; visit <= 30; visit++)
+        assert.equal((await node!.get('visits')).value, visit)
     })
   })
 })
@@ -260,27 +263,30 @@ describe('test network: replicas', () => {
     }))
 
   it('show concurrent versions and tombstones', () =>
-    within({ nodes: 4, n: 4, r: 1, w: 1 }, async ({ nodes, replicas, partition, heal, advance }) => {
-      const [here, there] = nodes
-      partition([here!])
-      await Promise.all([here!.put('k', { value: 'here' }), there!.put('k', { value: 'there' })])
-      const alone = replicas('k').find(({ node }) => node === here!.id)
-      assert.deepEqual(
-        alone?.versions.map(({ state }) => state),
-        ['here']
-      )
-      heal()
-      await advance('2m')
-      for (const { versions } of nonEmpty(replicas('k')))
-        assert.deepEqual(versions.map(({ state }) => state).sort(), ['here', 'there'])
-      const { context } = await here!.get('k')
-      await here!.delete('k', { context })
-      await advance('2m')
-      for (const { versions } of nonEmpty(replicas('k'))) {
-        assert.equal(versions.length, 1)
-        assert.equal('state' in versions[0]!, false)
+    within(
+      { nodes: 4, n: 4, r: 1, w: 1 },
+      async ({ nodes, replicas, partition, heal, advance }) => {
+        const [here, there] = nodes
+        partition([here!])
+        await Promise.all([here!.put('k', { value: 'here' }), there!.put('k', { value: 'there' })])
+        const alone = replicas('k').find(({ node }) => node === here!.id)
+        assert.deepEqual(
+          alone?.versions.map(({ state }) => state),
+          ['here']
+        )
+        heal()
+        await advance('2m')
+        for (const { versions } of nonEmpty(replicas('k')))
+          assert.deepEqual(versions.map(({ state }) => state).sort(), ['here', 'there'])
+        const { context } = await here!.get('k')
+        await here!.delete('k', { context })
+        await advance('2m')
+        for (const { versions } of nonEmpty(replicas('k'))) {
+          assert.equal(versions.length, 1)
+          assert.equal('state' in versions[0]!, false)
+        }
       }
-    }))
+    ))
 })
 
 for (const [name, isolate] of Object.entries<(network: TestNetwork) => void>({

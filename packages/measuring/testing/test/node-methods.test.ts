@@ -14,7 +14,9 @@ test('owned keys have real signatures and validators', async () => {
   const key = `${owner.id}/book`
   await own.put(key, 'hello')
   assert.equal((await guests.get(key)).value, 'hello')
-  await own.share(key, { validator: `export default { onValidate: ({ value }) => value === 'kind' }` })
+  await own.share(key, {
+    validator: `export default { onValidate: ({ value }) => value === 'kind' }`
+  })
   await guests.add(key, 'kind')
   await assert.rejects(guests.add(key, 'rude'), { code: 'REFUSED' })
   const [entry] = await network.nodes[2]!.owned.read(key)
@@ -33,7 +35,10 @@ test('a node lists, finds, repairs, exports and imports objects, and has logs an
 
   const first = await node.keys({ prefix: 'b/', limit: 1 })
   const second = await node.keys({ prefix: 'b/', limit: 1, after: first.next! })
-  assert.deepEqual([first.keys[0]?.key, second.keys[0]?.key, second.next], ['b/1', 'b/2', undefined])
+  assert.deepEqual(
+    [first.keys[0]?.key, second.keys[0]?.key, second.next],
+    ['b/1', 'b/2', undefined]
+  )
   assert.deepEqual(
     await node.lookup('a'),
     (await node.inspect('a')).replicas.map((one) => one.node)
@@ -43,7 +48,12 @@ test('a node lists, finds, repairs, exports and imports objects, and has logs an
     network.nodes.flatMap((one) => one.logs('c').lines.map(({ text }) => text)),
     ['born']
   )
-  assert.deepEqual((await node.export()).objects.map(({ key }) => key).sort(), ['a', 'b/1', 'b/2', 'c'])
+  assert.deepEqual((await node.export()).objects.map(({ key }) => key).sort(), [
+    'a',
+    'b/1',
+    'b/2',
+    'c'
+  ])
   await node.import('d', (await node.exportOne('a')).objects[0]!.versions)
   assert.equal((await node.get('d')).value, 'a')
   await node.releases.add({ classes: [] })

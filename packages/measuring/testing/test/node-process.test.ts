@@ -15,7 +15,13 @@ test('status, peers, health and readiness follow a crash and a restart', async (
   await node.set('k', 1)
   await network.advance('5s')
   const { uptimeMs, counters, ...status } = node.status()
-  assert.partialDeepStrictEqual(status, { id: 'n0', placement: 'xor', peers: 2, records: 1, warnings: [] })
+  assert.partialDeepStrictEqual(status, {
+    id: 'n0',
+    placement: 'xor',
+    peers: 2,
+    records: 1,
+    warnings: []
+  })
   assert.deepEqual([uptimeMs, counters.puts, counters.messagesSent], [network.now, 1, undefined])
   assert.deepEqual(node.addresses(), ['/ip4/10.0.0.1/tcp/4001'])
   assert.partialDeepStrictEqual(await node.health(), { copies: { objects: 1, unknown: 0 } })
@@ -53,7 +59,8 @@ test('a node shows its ring, leaves it, and removes a member that is gone', asyn
   await using network = await createTestNetwork({ nodes: 5, placement: 'ring' })
   const [node, leaving, lost] = network.nodes as Nodes
   await network.advance('10s')
-  const joined = () => node.ring()!.members.flatMap(({ id, status }) => (status === 'joined' ? id : []))
+  const joined = () =>
+    node.ring()!.members.flatMap(({ id, status }) => (status === 'joined' ? id : []))
   assert.deepEqual(node.ring()!.members[1]!.addresses, leaving.addresses())
   await assert.rejects(node.leave('n9'), { code: 'MEMBER_UNKNOWN' })
   let hasDeparted = false
@@ -99,6 +106,9 @@ test('what needs a real machine is absent, or acts as without a data folder and 
   const [node] = network.nodes as Nodes
   for (const member of ['libp2p', 'copy']) assert.equal(member in node, false, member)
   assert.equal(JSON.parse(JSON.stringify(node)).id, node.id)
-  assert.deepEqual([node.timings(), await node.compact()], [[], { databaseBytes: 0, freedBytes: 0 }])
+  assert.deepEqual(
+    [node.timings(), await node.compact()],
+    [[], { databaseBytes: 0, freedBytes: 0 }]
+  )
   await assert.rejects(node.identify('a.b.c'), { code: 'SIGN_IN_UNSUPPORTED', message: /node\.as/ })
 })

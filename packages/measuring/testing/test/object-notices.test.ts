@@ -22,7 +22,9 @@ test('any node tells why a timer has failed, until it succeeds or the code chang
   await using network = await createTestNetwork({ open: true, nodes: 3 })
   const [node, other] = network.nodes as Nodes
   for (const key of ['fails', 'recovers']) await node.put(key, { code: failing() })
-  await node.put('deaf', { code: `export default { onPut() { comet.setTimer('end', { after: '1s' }) } }` })
+  await node.put('deaf', {
+    code: `export default { onPut() { comet.setTimer('end', { after: '1s' }) } }`
+  })
   await network.advance('3s')
   const { at, message, ...failure } = await failureAt(other, 'fails')
   assert.deepEqual(failure, { timer: 'end', code: 'HANDLER_THREW', line: 4 })
@@ -124,7 +126,8 @@ test('each timer has its own failure, and of cleared ones the latest are kept', 
     },
     onTimer({ name }) { if (!'ac'.includes(name) || !this.isFixed) throw new Error(name) }
   }`
-  const failed = async () => (await node.inspect('k')).versions[0]!.timerFailures!.map(({ timer }) => timer)
+  const failed = async () =>
+    (await node.inspect('k')).versions[0]!.timerFailures!.map(({ timer }) => timer)
   await node.put('k', { code })
   await node.put('k', { update: true, value: { names: ['c'], isFixed: false } })
   await network.advance('10s')
@@ -140,7 +143,10 @@ test('each timer has its own failure, and of cleared ones the latest are kept', 
     await network.advance('2m')
   }
   const kept = await failed()
-  assert.deepEqual([kept.length, [...'bnopqrstuvw'].filter((name) => !kept.includes(name))], [16, []])
+  assert.deepEqual(
+    [kept.length, [...'bnopqrstuvw'].filter((name) => !kept.includes(name))],
+    [16, []]
+  )
 })
 
 test('a put says so if the object keeps its lifetime, or chooses its own', async () => {

@@ -29,7 +29,8 @@ for (const open of [true, false])
     describe(`an ${isOrdered ? 'ordered' : 'always-writable'} object in ${open ? 'an open network' : 'a private cluster'}`, () => {
       async function begin() {
         const network = await createTestNetwork({ open, nodes: 4 })
-        const inSpace = (node: TestObjects & { ordered: TestObjects }) => (isOrdered ? node.ordered : node)
+        const inSpace = (node: TestObjects & { ordered: TestObjects }) =>
+          isOrdered ? node.ordered : node
         const [first, second] = network.nodes as Nodes
         const [one, other, user] = [inSpace(first), inSpace(second), inSpace(first.as('cleo'))]
         await one.put('k', { code: v1, ...asAnn })
@@ -55,9 +56,11 @@ for (const open of [true, false])
         assert.deepEqual([value, ownedBy], ['v2', ann.publicKey])
         const { handlers, ownedBy: shown } = (await other.inspect('k')).versions[0]!
         assert.deepEqual([handlers, shown], [['onGet', 'onUpdate'], ann.publicKey])
-        for (const ask of [one.get('k', ofBen), one.delete('k', ofBen), one.set('k', {}, ofBen)].map(
-          (asked) => assert.rejects(asked, MISMATCH)
-        ))
+        for (const ask of [
+          one.get('k', ofBen),
+          one.delete('k', ofBen),
+          one.set('k', {}, ofBen)
+        ].map((asked) => assert.rejects(asked, MISMATCH)))
           await ask
       })
 
@@ -85,7 +88,12 @@ describe('a proof', () => {
     const [node] = network.nodes as Nodes
     const prove = (request: object, at = network.time) => ({
       owned: true,
-      ownerProof: proveOwner(ann.privateKey, at, { action: 'deploy', key: 'k', code: v2, ...request })
+      ownerProof: proveOwner(ann.privateKey, at, {
+        action: 'deploy',
+        key: 'k',
+        code: v2,
+        ...request
+      })
     })
     const creation = {
       code: v1,
@@ -108,7 +116,8 @@ describe('a proof', () => {
       prove({}, network.time + 301_000),
       { owned: true, ownerProof: proveOwner(ann.privateKey, network.time) }
     ]
-    for (const proof of proofs) await assert.rejects(node.deploy('k', { code: v2, ...proof }), NOT_OWNER)
+    for (const proof of proofs)
+      await assert.rejects(node.deploy('k', { code: v2, ...proof }), NOT_OWNER)
 
     const old = { code: v2, ...prove({ audience: ['other', 'simulated'] }) }
     await node.deploy('k', old)
@@ -137,8 +146,13 @@ test('mistaken options are refused, and a key file may have a BOM and CRLF', asy
   ])
     await assert.rejects(node.put('k', options), { code: 'REQUEST_INVALID' })
   await assert.rejects(node.set('k', 1, asAnn as object), { code: 'REQUEST_INVALID' })
-  await assert.rejects(node.get('k', { ownedby: ann.publicKey } as object), /nearest one is "ownedBy"/)
-  await assert.rejects(node.get(`halley:owned:${ann.publicKey}/k`, ofBen), { code: 'REQUEST_INVALID' })
+  await assert.rejects(
+    node.get('k', { ownedby: ann.publicKey } as object),
+    /nearest one is "ownedBy"/
+  )
+  await assert.rejects(node.get(`halley:owned:${ann.publicKey}/k`, ofBen), {
+    code: 'REQUEST_INVALID'
+  })
   await assert.rejects(
     node.get('k', { ownedBy: ann.privateKey }),
     ({ message }: Error) => !message.includes('PRIVATE')
@@ -176,7 +190,9 @@ test('an object without an owner is adopted only by those who could deploy to it
   await using network = await createTestNetwork({ open: true, nodes: 3 })
   const [creator, stranger] = network.nodes as Nodes
   await creator.put('k', { code: v1 })
-  await assert.rejects(stranger.deploy('k', { code: v1, ...asBen, adopt: true }), { code: 'REFUSED' })
+  await assert.rejects(stranger.deploy('k', { code: v1, ...asBen, adopt: true }), {
+    code: 'REFUSED'
+  })
   await creator.deploy('k', { code: v1, ...asAnn, adopt: true })
   await assert.rejects(creator.deploy('k', { code: v2 }), NOT_OWNER)
 })
@@ -201,7 +217,9 @@ test('watchers and simultaneous gets are each checked for their own demand', asy
     code: 'export default { n: 0, onGet() { comet.log("ran"); return ++this.n } }',
     ...asAnn
   })
-  const gets = await Promise.allSettled([{}, {}, ofBen, ofAnn].map((options) => node.get('j', options)))
+  const gets = await Promise.allSettled(
+    [{}, {}, ofBen, ofAnn].map((options) => node.get('j', options))
+  )
   assert.deepEqual(
     gets.map((get) => (get.status === 'rejected' ? get.reason.code : undefined)),
     [undefined, undefined, 'OWNER_MISMATCH', undefined]
@@ -218,7 +236,9 @@ test('an export keeps the owner, and an import cannot forge one or bypass it', a
   const stored = versions[0]!
   // The signature covers the code, but not the state.
   await node.delete('k', asAnn)
-  await assert.rejects(stranger.import('k', [{ ...stored, value: { text: 'forged' } }]), { code: 'REFUSED' })
+  await assert.rejects(stranger.import('k', [{ ...stored, value: { text: 'forged' } }]), {
+    code: 'REFUSED'
+  })
   // A stored object may have lost its owner, as the last one has.
   for (const [key, change] of [
     ['j', {}],
@@ -275,7 +295,9 @@ describe('after a partition', () => {
     await assert.rejects(right.get('k', ofAnn), MISMATCH)
     assert.deepEqual([await answers(right, ofBen), await answers(right)], [['v1'], ['v1']])
     const failures = async () =>
-      (await right.inspect('k')).versions.flatMap(({ upgradeFailure }) => upgradeFailure?.code ?? [])
+      (await right.inspect('k')).versions.flatMap(
+        ({ upgradeFailure }) => upgradeFailure?.code ?? []
+      )
     assert.deepEqual(await failures(), ['NOT_OWNER'])
     await right.deploy('k', { code: v3, ...asBen })
     assert.deepEqual([await answers(right), await failures()], [['v3'], ['NOT_OWNER']])
@@ -377,7 +399,9 @@ describe('after a partition', () => {
     await all.heal()
     const since = all.network.time
     await all.network.advance('3m')
-    const lines = all.network.nodes.flatMap((node) => node.logs('k').lines).filter(({ at }) => at > since)
+    const lines = all.network.nodes
+      .flatMap((node) => node.logs('k').lines)
+      .filter(({ at }) => at > since)
     assert.deepEqual(new Set(lines.map(({ text }) => text)), new Set(['fixed']))
   })
 
@@ -424,7 +448,10 @@ describe('after a partition', () => {
     await network.advance('20s')
     await all.heal()
     assert.equal((await right.get('k', ofBen)).siblings, undefined)
-    assert.match(JSON.stringify((await right.deploy('k', { code, ...asBen, dryRun: true })).value), /update/)
+    assert.match(
+      JSON.stringify((await right.deploy('k', { code, ...asBen, dryRun: true })).value),
+      /update/
+    )
   })
 
   test("a stranger's object that outvotes the owner's is never merged with it, nor given to its readers", async () => {
@@ -439,11 +466,14 @@ describe('after a partition', () => {
     await network.advance('2m')
     for (let more = 0; more < 3; more++) office.push(await network.join({ bootstrap: office[0]! }))
     await network.advance('2m')
-    for (const key of keys) await Promise.allSettled([office[3]!.put(key, { code, value: { text: 'eve' } })])
+    for (const key of keys)
+      await Promise.allSettled([office[3]!.put(key, { code, value: { text: 'eve' } })])
     network.heal()
     await network.advance('10m')
     const texts = (options?: object) =>
-      Promise.all(keys.map(async (key) => (await node.get<{ text: string }>(key, options)).value?.text))
+      Promise.all(
+        keys.map(async (key) => (await node.get<{ text: string }>(key, options)).value?.text)
+      )
     assert.ok((await texts()).includes('eve'))
     assert.deepEqual(new Set(await texts(ofAnn)), new Set(['ann']))
     for (const key of keys) await node.deploy(key, { code: v2, ...asAnn })

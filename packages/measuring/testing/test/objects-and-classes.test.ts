@@ -13,7 +13,10 @@ test('single objects and classes', async (t) => {
   await t.test(
     'the transfer of the manual stays whole if an operator resends it after the refund',
     async () => {
-      const page = readFileSync(new URL('../../../../docs/build/outbox.md', import.meta.url), 'utf8')
+      const page = readFileSync(
+        new URL('../../../../docs/build/outbox.md', import.meta.url),
+        'utf8'
+      )
       const [, example = ''] = /```ts\n(.*?)```/s.exec(page) ?? []
       const deploy = async (first: string) => {
         const code = example.replace(
@@ -23,7 +26,8 @@ test('single objects and classes', async (t) => {
         await node.classes.deploy('account', { code: await classCode(code) })
       }
       const read = async (id: string) => (await node.classes.call('account', id, 'read')).value
-      const balances = () => network.advance('10s').then(async () => [await read('ann'), await read('sam')])
+      const balances = () =>
+        network.advance('10s').then(async () => [await read('ann'), await read('sam')])
       await deploy(`throw new Refusal('CLOSED')`)
       await node.classes.call('account', 'ann', 'transfer', ['sam', 30])
       assert.deepEqual(await balances(), [100, 100])
@@ -56,8 +60,14 @@ test('single objects and classes', async (t) => {
     const refusing = (kind: string) =>
       classCode(`import { Refusal } from 'halley-dht/object'
         export default ${kind} { onPut() { throw new Refusal('LOW', 'too low') }${kind && '; read() {}'} }`)
-    await assert.rejects(node.put('k', { code: await refusing('') }), { code: 'LOW', message: 'too low' })
+    await assert.rejects(node.put('k', { code: await refusing('') }), {
+      code: 'LOW',
+      message: 'too low'
+    })
     await node.classes.deploy('picky', { code: await refusing('class') })
-    await assert.rejects(node.classes.call('picky', '1', 'read'), { code: 'LOW', message: 'too low' })
+    await assert.rejects(node.classes.call('picky', '1', 'read'), {
+      code: 'LOW',
+      message: 'too low'
+    })
   })
 })

@@ -14,7 +14,8 @@ test('a node whose clock is a day fast opens no time lock', async () => {
   for (const key of KEYS) await network.nodes[0]!.put(key, { code })
   assert.ok(KEYS.some((key) => network.replicas(key).some(({ node }) => node === fast.id)))
   for (const node of network.nodes)
-    for (const key of KEYS) assert.equal((await node.get(key))?.value, 'locked', `${key} at ${node.id}`)
+    for (const key of KEYS)
+      assert.equal((await node.get(key))?.value, 'locked', `${key} at ${node.id}`)
 })
 
 test('the client of a node whose clock is a day slow counts lifetimes from the agreed time', async () => {
@@ -64,11 +65,21 @@ test('a leader that allows few instructions hands over for a timer', async () =>
   await network.advance('1m')
   for (const key of KEYS) assert.equal((await ordered.get(key))?.value, 1000, key)
   const after = await leadersOf(network)
-  assert.deepEqual(new Set(before.filter((leader, group) => leader !== after[group])), new Set([id]))
+  assert.deepEqual(
+    new Set(before.filter((leader, group) => leader !== after[group])),
+    new Set([id])
+  )
 })
 
 test('a home that allows few instructions leaves timers and merges to the next', async () => {
-  await using network = await createTestNetwork({ nodes: 3, n: 4, r: 1, w: 1, open: true, probationMs: 0 })
+  await using network = await createTestNetwork({
+    nodes: 3,
+    n: 4,
+    r: 1,
+    w: 1,
+    open: true,
+    probationMs: 0
+  })
   const [a, b] = [network.nodes[0]!, network.nodes[1]!]
   await network.join({ limits: { instructions: 2_000 } })
   const code = `export default {
@@ -83,7 +94,8 @@ test('a home that allows few instructions leaves timers and merges to the next',
   await network.advance('1s')
   network.partition([a])
   await network.advance('20s')
-  for (const key of KEYS) for (const node of [a, b]) await node.put(key, { value: node.id, update: true })
+  for (const key of KEYS)
+    for (const node of [a, b]) await node.put(key, { value: node.id, update: true })
   network.heal()
   await network.advance('1m')
   for (const key of KEYS) assert.deepEqual((await a.get(key)).value, [1000, 1000], key)
@@ -93,7 +105,11 @@ test('each group has a member with the limits of most nodes, also after one has 
   await using network = await createTestNetwork({ nodes: 5, open: true, probationMs: 0 })
   const { ordered } = network.nodes[0]!
   const strict = new Set<string>()
-  for (const odd of [{ limits: { stateBytes: 4 } }, { storageBytes: 100 }, { limits: { stateBytes: 4 } }])
+  for (const odd of [
+    { limits: { stateBytes: 4 } },
+    { storageBytes: 100 },
+    { limits: { stateBytes: 4 } }
+  ])
     strict.add((await network.join(odd)).id)
   const keys = Array.from({ length: 60 }, (_, at) => `key ${at}`)
   for (const dead of [undefined, network.nodes[1]]) {
@@ -125,7 +141,10 @@ test('slow nodes get no seats while there are others', async () => {
   for (const key of KEYS) await network.nodes[0]!.ordered.put(key, { value: key })
   await network.advance('1m')
   const groups = await network.nodes[0]!.ordered.groups()
-  assert.deepEqual(new Set(groups.flatMap(({ members }) => members.map(({ node }) => node))), new Set(fast))
+  assert.deepEqual(
+    new Set(groups.flatMap(({ members }) => members.map(({ node }) => node))),
+    new Set(fast)
+  )
 })
 
 test('voters whose round trips exceed the election timeout still elect a leader', async () => {
@@ -147,7 +166,9 @@ for (const delayMs of [300, 550, 900])
     await network.advance('1m')
     for (const key of KEYS) {
       const puts = others.map((node) => node.put(key, { value: node.id, ifAbsent: true }))
-      const ends = (await Promise.allSettled(puts)).map((end) => ('reason' in end ? end.reason.code : 'ok'))
+      const ends = (await Promise.allSettled(puts)).map((end) =>
+        'reason' in end ? end.reason.code : 'ok'
+      )
       assert.deepEqual(ends.sort(), [...Array(3).fill('PRECONDITION_FAILED'), 'ok'], key)
       await others[0]!.set(key, 'last')
       assert.equal((await others[1]!.get(key))?.value, 'last')

@@ -11,7 +11,10 @@ test('a test network refuses a wrong option', async () => {
     [{ probationMs: 1 }, 'probationMs needs open: true'],
     [{ secret: 'ours' }, /no option "secret"; the nearest one is "secrets"/],
     [{ secrets: [undefined] }, 'each of the secrets has to be a string that is not empty'],
-    [{ secrets: ['ours'], open: true }, 'an open network has no secret; give either secrets or open: true'],
+    [
+      { secrets: ['ours'], open: true },
+      'an open network has no secret; give either secrets or open: true'
+    ],
     [{ placement: 'star' }, /placement/],
     [{ webhooks: { mail: { clases: ['order'] } } }, /mail has no option "clases"; write "classes"/]
   ] as const)
@@ -24,9 +27,18 @@ test('a protection under a name that Halley lacks fails the call, and nothing is
   await using network = await createTestNetwork({ nodes: 3 })
   const ann = network.nodes[0]!
   await ann.set('name', 'ann')
-  await assert.rejects(ann.set('name', 'ben', { ifNotExists: true } as never), /no option "ifNotExists"/)
-  await assert.rejects(ann.set('login', 'ann', { expiresIn: '1m' } as never), /no option "expiresIn"/)
-  await assert.rejects(ann.topics.join('photos', { firewall: () => true } as never), /write "refuse"/)
+  await assert.rejects(
+    ann.set('name', 'ben', { ifNotExists: true } as never),
+    /no option "ifNotExists"/
+  )
+  await assert.rejects(
+    ann.set('login', 'ann', { expiresIn: '1m' } as never),
+    /no option "expiresIn"/
+  )
+  await assert.rejects(
+    ann.topics.join('photos', { firewall: () => true } as never),
+    /write "refuse"/
+  )
   await assert.rejects(ann.topics.join('photos', { refuses: () => true } as never), /is "refuse"$/)
   assert.deepEqual([(await ann.get('name')).value, (await ann.get('login')).found], ['ann', false])
 })
@@ -41,7 +53,10 @@ test('each method of a node and of a client refuses an option that it lacks', as
   const client = createClient({ nodes: '127.0.0.1:0' })
   client.close()
   const refused = (request: () => unknown, name: string) =>
-    assert.rejects(Promise.try(request), { code: 'REQUEST_INVALID', message: RegExp(`no option "${name}"`) })
+    assert.rejects(Promise.try(request), {
+      code: 'REQUEST_INVALID',
+      message: RegExp(`no option "${name}"`)
+    })
   for (const store of [network.nodes[0]!, client]) {
     await refused(() => store.put('a', { value: 1, dryRun: true } as never), 'dryRun')
     await refused(() => store.set('a', 1, { ifAbsnet: true } as never), 'ifAbsnet')

@@ -10,7 +10,11 @@ after(() => sandbox.close())
 const REFUSED: readonly (readonly [string, Trial, RegExp])[] = [
   ['onGet() { return local.n ?? 0 }', { event: 'get' }, /Keep the data in `this`/],
   ['onGet() { return 1 }', { event: 'get', local: {} }, /Keep the data in `this`/],
-  ['async onGet() { return await comet.lookup() }', { event: 'get' }, /Send a message with comet\.send/],
+  [
+    'async onGet() { return await comet.lookup() }',
+    { event: 'get' },
+    /Send a message with comet\.send/
+  ],
   ['selectReplicas(nodes) { return nodes }', { event: 'load' }, /Remove selectReplicas/],
   [
     "onPut() { comet.setTimer('t', { every: '1m', on: 'replica' }); return this }",
@@ -23,7 +27,8 @@ const REFUSED: readonly (readonly [string, Trial, RegExp])[] = [
 for (const [members, trial, advice] of REFUSED)
   test(`only an ordered object is refused: ${members}, ${trial.event}`, async () => {
     const run = async (ordered: boolean) =>
-      (await runEvent(sandbox, `export default { ${members} }`, 'a.js', { ...trial, ordered })).outcome
+      (await runEvent(sandbox, `export default { ${members} }`, 'a.js', { ...trial, ordered }))
+        .outcome
     assert.ok((await run(false)).ok)
     const outcome = await run(true)
     assert.ok(!outcome.ok)

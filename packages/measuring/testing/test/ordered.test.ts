@@ -40,11 +40,19 @@ test('ordered objects survive a crash of all nodes, and so do the receipts of th
   await using network = await createTestNetwork({ nodes: 3 })
   const [here, there] = network.nodes
   await here!.ordered.put('tickets', { code: TICKETS })
-  const first = await here!.ordered.put('tickets', { value: {}, idempotencyKey: 'mine', update: true })
+  const first = await here!.ordered.put('tickets', {
+    value: {},
+    idempotencyKey: 'mine',
+    update: true
+  })
   for (const node of network.nodes) node.crash()
   await assert.rejects(here!.ordered.groups(), { code: 'STOPPING' })
   for (const node of network.nodes) node.restart()
-  const again = await there!.ordered.put('tickets', { value: {}, idempotencyKey: 'mine', update: true })
+  const again = await there!.ordered.put('tickets', {
+    value: {},
+    idempotencyKey: 'mine',
+    update: true
+  })
   assert.equal(again.revision, first.revision)
   assert.equal((await there!.ordered.get('tickets')).value, 1)
   assert.equal(network.ordered.logs('tickets').length, 1)

@@ -16,7 +16,11 @@ async function started(options: TestNetworkOptions) {
   )!
   const ids = new Set([group.leader, ...group.members.map(({ node }) => node)])
   await network.advance('15s')
-  return { network, here, members: [...ids].map((id) => network.nodes.find((node) => node.id === id)!) }
+  return {
+    network,
+    here,
+    members: [...ids].map((id) => network.nodes.find((node) => node.id === id)!)
+  }
 }
 
 const together = (nodes: readonly TestNode[]) => Promise.all(nodes.map((node) => node.stop()))
@@ -44,7 +48,10 @@ for (const [stop, options] of [
     await stop(members)
     assert.ok(network.time - since < 20_000, `the stops took ${network.time - since} ms`)
     await network.advance('5s')
-    assert.deepEqual(new Set((await here.ordered.groups()).map(({ state }) => state)), new Set(['serving']))
+    assert.deepEqual(
+      new Set((await here.ordered.groups()).map(({ state }) => state)),
+      new Set(['serving'])
+    )
     for (const key of KEYS) assert.equal((await here.ordered.get(key)).value, key)
   })
 

@@ -1,11 +1,20 @@
 // Nodes with another N, R and W neither weaken nor stop a network.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createTestNetwork, type JoinOptions, type TestNetwork, type TestNode } from '../src/index.ts'
+import {
+  createTestNetwork,
+  type JoinOptions,
+  type TestNetwork,
+  type TestNode
+} from '../src/index.ts'
 
 const KEYS = Array.from({ length: 12 }, (_, at) => `key ${at}`)
 
-async function joinMany(network: TestNetwork, count: number, options: JoinOptions): Promise<TestNode[]> {
+async function joinMany(
+  network: TestNetwork,
+  count: number,
+  options: JoinOptions
+): Promise<TestNode[]> {
   // Each joins through the one before.
   for (let left = count; left > 0; left--)
     await network.join({ ...options, bootstrap: network.nodes.at(-1)! })
@@ -39,7 +48,9 @@ for (const quorum of [{ n: 1 }, { n: 7, r: 7, w: 7 }])
 test('a write waits for the copies that its own node wants, or fails', async () => {
   await using network = await createTestNetwork({ nodes: 3, n: 1, open: true })
   assert.equal(await fewestCopies(network, await network.join({ n: 2, w: 2 })), 2)
-  await assert.rejects((await network.join({ n: 4, w: 4 })).set('key', 1), { code: 'WRITE_QUORUM_UNMET' })
+  await assert.rejects((await network.join({ n: 4, w: 4 })).set('key', 1), {
+    code: 'WRITE_QUORUM_UNMET'
+  })
 })
 
 test('a first node with one copy acknowledges the writes of its newcomers with two', async () => {

@@ -58,7 +58,12 @@ async function bank(status: number) {
     story: false,
     webhooks: { auditor: { receive } }
   })
-  return { network, requests, node: network.nodes[0] as TestNode, [Symbol.asyncDispose]: network.close }
+  return {
+    network,
+    requests,
+    node: network.nodes[0] as TestNode,
+    [Symbol.asyncDispose]: network.close
+  }
 }
 
 async function busyBank() {
@@ -75,7 +80,11 @@ async function busyBank() {
 
 async function exported(node: TestNode, between: (page: number) => Promise<unknown>) {
   const [objects, sends]: [ExportedObject[], ExportedSend[]] = [[], []]
-  for (let [at, page] = [0, await node.ordered.export()]; ; page = await node.ordered.export(page.next)) {
+  for (
+    let [at, page] = [0, await node.ordered.export()];
+    ;
+    page = await node.ordered.export(page.next)
+  ) {
     objects.push(...page.objects)
     sends.push(...JSON.parse(JSON.stringify(page.sends ?? [])))
     if (page.next === undefined) return { objects, sends, flaw: page.flaw }
@@ -83,7 +92,10 @@ async function exported(node: TestNode, between: (page: number) => Promise<unkno
   }
 }
 
-async function imported(network: TestNetwork, { objects, sends }: Awaited<ReturnType<typeof exported>>) {
+async function imported(
+  network: TestNetwork,
+  { objects, sends }: Awaited<ReturnType<typeof exported>>
+) {
   const { ordered, classes } = network.nodes[1] as TestNode
   await classes.deploy('account', { code: ACCOUNT })
   const { id } = await ordered.cut({ isImport: true, leaseMs: 60_000 })
@@ -97,14 +109,18 @@ async function imported(network: TestNetwork, { objects, sends }: Awaited<Return
   for (const id of IDS) await classes.call('account', id, 'stop', [])
   await network.advance('10s')
   const books = await Promise.all(
-    IDS.map(async (id) => (await classes.call('account', id, 'books', [])).value as unknown as Books)
+    IDS.map(
+      async (id) => (await classes.call('account', id, 'books', [])).value as unknown as Books
+    )
   )
   assert.equal(
     books.reduce((sum, { balance }) => sum + balance, 0),
     1_000 * IDS.length
   )
   assert.ok(
-    books.every(({ sent, rows, isOutOfOrder, isGarbled }) => sent === rows && !isOutOfOrder && !isGarbled)
+    books.every(
+      ({ sent, rows, isOutOfOrder, isGarbled }) => sent === rows && !isOutOfOrder && !isGarbled
+    )
   )
   return books
 }
@@ -116,21 +132,24 @@ test('an export during transfers, through crashes of all nodes, is imported with
   const stages = new Set<string>()
   for (let round = 0; round < 4; round++) {
     // Each round takes the cut at another moment of a tick's messages.
-    const { sent } = (await node.classes.call('account', 'a', 'books', [])).value as unknown as Books
+    const { sent } = (await node.classes.call('account', 'a', 'books', []))
+      .value as unknown as Books
     const sentNow = () =>
       (network.ordered.replicas('account/a')[0]?.versions[0]?.state as unknown as Books)?.sent
     while (!(sentNow() > sent)) await network.advance(2)
     await network.advance(1 + 4 * round)
     const file = await exported(node, async (page) => {
       if (round === 0 && page === 1)
-        for (const step of ['crash', 'restart'] as const) for (const one of network.nodes) one[step]()
+        for (const step of ['crash', 'restart'] as const)
+          for (const one of network.nodes) one[step]()
       await network.advance('300ms')
     })
     assert.equal(file.flaw, undefined)
     for (const { kind, answer } of file.sends)
       stages.add(`${kind} ${answer === undefined ? 'waits' : 'answered'}`)
     // From the second round on, this replaces objects that have moved on, and have sends of their own.
-    for (const id of round === 0 ? [] : IDS) await other.node.classes.call('account', id, 'transfer', ['a'])
+    for (const id of round === 0 ? [] : IDS)
+      await other.node.classes.call('account', id, 'transfer', ['a'])
     const [first] = await imported(other.network, file)
     assert.deepEqual(first?.reported, [201, Uint8Array.of(1)])
   }
@@ -189,7 +208,10 @@ test('an imported send is checked like one that a handler sends', async () => {
     [{ answer: { error: 'x' } }, 'REQUEST_INVALID'],
     [{ from: '' }, 'KEY_INVALID']
   ] as const)
-    await assert.rejects(world.node.ordered.importSends([{ ...webhook, ...change } as ExportedSend]), {
-      code
-    })
+    await assert.rejects(
+      world.node.ordered.importSends([{ ...webhook, ...change } as ExportedSend]),
+      {
+        code
+      }
+    )
 })

@@ -80,7 +80,8 @@ function shop(receive: (attempt: number) => ReturnType<TestDestination['receive'
   return { requests, webhooks: { shop: destination } }
 }
 
-const codesOf = ({ answers }: { answers: readonly Answer[] }) => answers.map(({ error }) => error?.code)
+const codesOf = ({ answers }: { answers: readonly Answer[] }) =>
+  answers.map(({ error }) => error?.code)
 const numbers = (count: number) => Array.from({ length: count }, (_, at) => at)
 
 test('messages create their receiver, arrive in order, and are answered in order', async () => {
@@ -189,7 +190,9 @@ test('clients cannot call what takes messages, and an object at the key of an in
     code: 'DESTINATION_UNKNOWN'
   })
   await network.advance('5s')
-  assert.deepEqual((await node.ordered.get('future/impostor')).value, { codes: ['SENDER_REFUSED', 'taken'] })
+  assert.deepEqual((await node.ordered.get('future/impostor')).value, {
+    codes: ['SENDER_REFUSED', 'taken']
+  })
   assert.deepEqual([(await world.stateOf('b')).notes, requests], [['from anybody'], []])
 })
 
@@ -272,9 +275,12 @@ test('a class with wrong senders is not deployed', async () => {
     [`static senders = { add: 'peer' }`, /must be an array/],
     [`static senders = { add: ['peer'] }\n${MERGING}`, /only ordered classes/]
   ] as const)
-    await assert.rejects(world.node.classes.deploy('counter', { code: await counterCode(1, members) }), {
-      message
-    })
+    await assert.rejects(
+      world.node.classes.deploy('counter', { code: await counterCode(1, members) }),
+      {
+        message
+      }
+    )
 })
 
 test('a loop that doubles ends by itself', async () => {
@@ -297,7 +303,11 @@ test('a message takes effect once although its sender is down for longer than re
   )
   // This group keeps its majority, and so its clocks.
   const receiver =
-    ids[groups.findIndex((members) => members.filter((id) => senders.slice(0, 2).includes(id)).length < 2)]!
+    ids[
+      groups.findIndex(
+        (members) => members.filter((id) => senders.slice(0, 2).includes(id)).length < 2
+      )
+    ]!
   await world.call('a', 'tell', `peer/${receiver}`, 'note', [[1], [2]])
   while (network.ordered.replicas(`peer/${receiver}`).length < 2) await network.advance(1)
   const down = network.nodes.filter(({ id }) => senders.slice(0, 2).includes(id))
@@ -352,16 +362,32 @@ test('a webhook is repeated with one id and growing pauses, also by a new leader
   const { answers } = await world.settled('a', '5m')
   const sent = { id, method: 'POST', path: 'charges' }
   assert.deepEqual(answers, [
-    { ...sent, kind: 'webhook', to: 'shop', status: 201, body: { charge: 'c1' }, context: 'order 7' }
+    {
+      ...sent,
+      kind: 'webhook',
+      to: 'shop',
+      status: 201,
+      body: { charge: 'c1' },
+      context: 'order 7'
+    }
   ])
   assert.deepEqual(
     requests,
-    numbers(7).map(() => ({ ...sent, from: 'peer/a', contentType: 'application/json', body: { cents: 5 } }))
+    numbers(7).map(() => ({
+      ...sent,
+      from: 'peer/a',
+      contentType: 'application/json',
+      body: { cents: 5 }
+    }))
   )
 })
 
 test('a refusal, a redirect, a huge answer and the last attempt each end a webhook', async () => {
-  const responses = [{ status: 402, body: 'declined' }, { status: 302 }, { body: 'x'.repeat(70_000) }]
+  const responses = [
+    { status: 402, body: 'declined' },
+    { status: 302 },
+    { body: 'x'.repeat(70_000) }
+  ]
   const { requests, webhooks } = shop((attempt) => responses[attempt - 1] ?? { status: 500 })
   await using world = await start({ webhooks })
   for (let left = 4; left > 0; left--) {
@@ -622,7 +648,11 @@ test('an operator cancels a webhook that is in flight, and its sender is told on
   await network.advance('500ms')
   assert.equal(await node.ordered.cancel('peer/a'), 1)
   await network.advance('5m')
-  assert.deepEqual(codesOf(await world.settled('a')).sort(), ['SEND_CANCELLED', 'SEND_CANCELLED', undefined])
+  assert.deepEqual(codesOf(await world.settled('a')).sort(), [
+    'SEND_CANCELLED',
+    'SEND_CANCELLED',
+    undefined
+  ])
   assert.equal(requests.length, 3)
 })
 
@@ -645,7 +675,8 @@ test('a message without an answer is cancelled only by force, and the others kee
   await world.call('a', 'tell', 'peer/b', 'note', [[1], [2], [3], [4]])
   const ids = (await world.outboxOf('a'))?.waiting.map(({ id }) => id) ?? []
   assert.equal(await node.ordered.cancel('peer/a'), 0)
-  for (const id of [ids[0], ids[2]]) assert.equal(await node.ordered.cancel('peer/a', { id, force: true }), 1)
+  for (const id of [ids[0], ids[2]])
+    assert.equal(await node.ordered.cancel('peer/a', { id, force: true }), 1)
   await node.ordered.cut({ id: cut, isImport: true, leaseMs: 0 })
   assert.deepEqual(codesOf(await world.settled('a')), [
     'SEND_CANCELLED',
@@ -670,5 +701,8 @@ test('an operator cancels an answer that onAnswer does not take', async () => {
   assert.equal((await world.outboxOf('a'))?.size, 1)
   assert.equal(await world.node.ordered.cancel('peer/a'), 1)
   await world.network.advance('5m')
-  assert.deepEqual([(await world.outboxOf('a'))?.size, codesOf(await world.stateOf('a'))], [0, [undefined]])
+  assert.deepEqual(
+    [(await world.outboxOf('a'))?.size, codesOf(await world.stateOf('a'))],
+    [0, [undefined]]
+  )
 })

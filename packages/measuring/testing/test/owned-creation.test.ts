@@ -26,7 +26,10 @@ test("an owner's put does not grant a taken key while its homes are down", async
   await assert.rejects(other.put('k', again), { code: 'READ_QUORUM_UNMET' })
   for (const home of homes) home.restart()
   await network.advance('20s')
-  await assert.rejects(other.put('k', again), { code: 'PRECONDITION_FAILED', message: /a deploy gives/ })
+  await assert.rejects(other.put('k', again), {
+    code: 'PRECONDITION_FAILED',
+    message: /a deploy gives/
+  })
   assert.deepEqual((await other.get('k')).value, { holder: 'ann' })
 })
 
@@ -37,7 +40,9 @@ test("a user can sign an owner's put, and its other guards keep their errors", a
   await node.as('ann').put('k', creation)
   const pinned = { ...creation, pin: 'a'.repeat(64) }
   await assert.rejects(node.put('k', pinned), { code: 'PIN_MISMATCH' })
-  await assert.rejects(node.put('k', { ...pinned, ifAbsent: true }), { code: 'PRECONDITION_FAILED' })
+  await assert.rejects(node.put('k', { ...pinned, ifAbsent: true }), {
+    code: 'PRECONDITION_FAILED'
+  })
   await assert.rejects(node.put('k', { ...creation, value: { holder: 'ben' }, ifMatch: '*' }), {
     code: 'PRECONDITION_FAILED'
   })

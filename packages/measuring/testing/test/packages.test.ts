@@ -11,7 +11,9 @@ import type Meeting from './meeting.aso.ts'
 const network = await createTestNetwork({ nodes: 1, n: 1, story: false })
 after(network.close)
 const node = network.nodes[0]!
-await node.classes.deploy('meeting', { code: await readObject(new URL('./meeting.aso.ts', import.meta.url)) })
+await node.classes.deploy('meeting', {
+  code: await readObject(new URL('./meeting.aso.ts', import.meta.url))
+})
 
 test('jose verifies tokens, and names sort as in a dictionary', async () => {
   const meeting = node.object<Meeting>('meeting', 'tokens')
@@ -19,7 +21,10 @@ test('jose verifies tokens, and names sort as in a dictionary', async () => {
   const token = (sub: string) =>
     new SignJWT({ sub, aud: 'meeting' }).setProtectedHeader({ alg: 'HS256' }).sign(secret)
   await meeting.join(await token('Zoe'), secret)
-  await assert.rejects(meeting.join(await token('Eve'), new Uint8Array(32)), /signature verification failed/)
+  await assert.rejects(
+    meeting.join(await token('Eve'), new Uint8Array(32)),
+    /signature verification failed/
+  )
   assert.deepEqual(await meeting.join(await token('Émile'), secret), ['Émile', 'Zoe'])
 })
 

@@ -46,7 +46,8 @@ async function startPayments(
   const provider = async (request: Request) => {
     const id = /\w+-\w+/.exec(await request.text())?.[0] ?? ''
     const isCharge = request.url.includes('charge')
-    if (hasSdk && !isCharge && failed.size < failed.add(id).size) return Response.json({}, { status: 500 })
+    if (hasSdk && !isCharge && failed.size < failed.add(id).size)
+      return Response.json({}, { status: 500 })
     requests.push([id, isCharge ? 1 : -1])
     if (isCharge && id.endsWith('-charge')) await node.workflow('pay', id).cancel()
     return Response.json({ id })
@@ -55,7 +56,9 @@ async function startPayments(
   const network = await createTestNetwork({ nodes: 1, n: 1, story: false, cacheLoss: 1, servers })
   t.after(network.close)
   const node = network.nodes[0] as TestNode
-  const helpers = hasSdk ? `${HELPERS.replace(/^const (?:charge|refund) .*\n/gm, '')}\n${SDK}` : HELPERS
+  const helpers = hasSdk
+    ? `${HELPERS.replace(/^const (?:charge|refund) .*\n/gm, '')}\n${SDK}`
+    : HELPERS
   const functions = Object.entries(styles).map(([name, body]) => `async ${name}() { ${body} }`)
   const pay = `${helpers}
     const styles = { ${functions} }

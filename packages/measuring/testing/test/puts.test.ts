@@ -28,7 +28,8 @@ let keys = 0
 
 for (const isOrdered of [false, true])
   describe(isOrdered ? 'ordered objects' : 'always-writable objects', () => {
-    const inSpace = (node: Pick<TestNode, 'ordered'>) => (isOrdered ? node.ordered : (node as TestNode))
+    const inSpace = (node: Pick<TestNode, 'ordered'>) =>
+      isOrdered ? node.ordered : (node as TestNode)
     const [here, there] = [inSpace(network.nodes[0]!), inSpace(network.nodes[1]!)]
     const read = async (key: string) => (await there.get(key)).value
 
@@ -109,7 +110,10 @@ for (const isOrdered of [false, true])
       const key = await created({ code: COUNTER, ...ofAnn })
       assert.deepEqual((await there.put(key, { code: COUNTER, ...ofAnn })).versions, [])
       await assert.rejects(here.put(key, { code: COUNTER, ...ofBen }), TAKEN)
-      await assert.rejects(here.put(await created({ code: COUNTER }), { code: COUNTER, ...ofAnn }), TAKEN)
+      await assert.rejects(
+        here.put(await created({ code: COUNTER }), { code: COUNTER, ...ofAnn }),
+        TAKEN
+      )
       await assert.rejects(here.put(key, { code: object('') }), {
         code: 'NOT_OWNER',
         details: { owner: ann.publicKey }
@@ -119,7 +123,8 @@ for (const isOrdered of [false, true])
     })
 
     test('a creation that fails or is refused stores nothing', async () => {
-      const handlers = (count: number) => Array.from({ length: count }, (_, at) => `onA${at}() {}`).join()
+      const handlers = (count: number) =>
+        Array.from({ length: count }, (_, at) => `onA${at}() {}`).join()
       const cases = [
         ['onPut() { throw new Error("no") }', { code: 'HANDLER_THREW' }],
         ['onPut: () => null', { code: 'REFUSED', details: { handler: 'onPut' } }],
@@ -151,7 +156,10 @@ for (const isOrdered of [false, true])
       for (const options of [{}, { context }, { ifMatch: context }])
         await assert.rejects(here.put(key, { value: 1, ...options }), notAnUpdate)
       await assert.rejects(here.set(key, 1), notAnUpdate)
-      await assert.rejects(here.put(key, { value: 1, update: true, ttl: '1h' }), refused(/Leave out "ttl"/))
+      await assert.rejects(
+        here.put(key, { value: 1, update: true, ttl: '1h' }),
+        refused(/Leave out "ttl"/)
+      )
       await there.put(key, { value: 2, update: true })
       await there.set(key, 3, { update: true })
       assert.deepEqual(await read(key), { n: 5, puts: 1 })
@@ -165,7 +173,9 @@ for (const isOrdered of [false, true])
     })
 
     test('an update that fails or is refused changes nothing', async () => {
-      const code = object('n: 0, onUpdate(how) { this.n++; if (how === "throw") throw how; return null }')
+      const code = object(
+        'n: 0, onUpdate(how) { this.n++; if (how === "throw") throw how; return null }'
+      )
       const key = await created({ code })
       await assert.rejects(there.set(key, 'throw', { update: true }), { code: 'HANDLER_THREW' })
       await assert.rejects(there.set(key, 'refuse', { update: true }), {
@@ -176,7 +186,9 @@ for (const isOrdered of [false, true])
     })
 
     test('an onUpdate that returns the incoming value keeps its handlers', async () => {
-      const code = object('text: "", onUpdate: (incoming) => incoming, onGet() { return this.text.length }')
+      const code = object(
+        'text: "", onUpdate: (incoming) => incoming, onGet() { return this.text.length }'
+      )
       const key = await created({ code })
       for (const text of ['one', 'three']) {
         await there.put(key, { value: { text }, update: true })
@@ -204,7 +216,11 @@ for (const isOrdered of [false, true])
     test('onDelete permits only by returning true, also for the creator', async () => {
       const key = await created({ code: object('onDelete: ({ payload }) => payload[0]') })
       for (const payload of [[null], [], [1], ['true'], [{}], [false]])
-        await assert.rejects(here.delete(key, { payload }), { code: 'REFUSED' }, JSON.stringify(payload))
+        await assert.rejects(
+          here.delete(key, { payload }),
+          { code: 'REFUSED' },
+          JSON.stringify(payload)
+        )
       assert.equal((await there.delete(key, { payload: [true] })).found, true)
       assert.equal((await here.get(key)).found, false)
     })
@@ -212,11 +228,18 @@ for (const isOrdered of [false, true])
 
 test("a tombstone keeps an owner's proof from creating the object a second time", async () => {
   const node = network.nodes[0]!
-  const ownerProof = proveOwner(ann.privateKey, network.time, { action: 'put', key: 'proved', code: COUNTER })
+  const ownerProof = proveOwner(ann.privateKey, network.time, {
+    action: 'put',
+    key: 'proved',
+    code: COUNTER
+  })
   await node.put('proved', { code: COUNTER, ownerProof })
   await network.advance('1s')
   await node.delete('proved', { ownerKey: ann.privateKey })
-  await assert.rejects(node.put('proved', { code: COUNTER, ownerProof }), /older than the last deploy/)
+  await assert.rejects(
+    node.put('proved', { code: COUNTER, ownerProof }),
+    /older than the last deploy/
+  )
 })
 
 test('a new object supersedes an expired one, and has only the `local` that its own onPut has left', async () => {
@@ -276,7 +299,9 @@ describe('siblings, which only always-writable objects have', () => {
     const code = object(
       's: "", onUpdate({ add, set }) { this.s = set ?? this.s + add }, onGet() { return this.s }'
     )
-    await using halves = await split((node) => node.set('k', { add: node.id }, { update: true }), { code })
+    await using halves = await split((node) => node.set('k', { add: node.id }, { update: true }), {
+      code
+    })
     const { node } = halves
     await node.put('k', { code, context: (await node.get('k')).context })
     assert.deepEqual(await valuesAt(node), ['"n0"', '"n1"'])
@@ -285,7 +310,11 @@ describe('siblings, which only always-writable objects have', () => {
     assert.deepEqual(await valuesAt(node), [`"${first}"`, `"${last}!"`].sort())
     await node.set('k', { set: first! }, { update: true })
     assert.deepEqual(await valuesAt(node), [`"${first}"`, `"${first}"`])
-    await node.put('k', { value: { add: '?' }, update: true, context: (await node.get('k')).context })
+    await node.put('k', {
+      value: { add: '?' },
+      update: true,
+      context: (await node.get('k')).context
+    })
     assert.deepEqual(await valuesAt(node), [`"${first}?"`])
   })
 
@@ -294,7 +323,10 @@ describe('siblings, which only always-writable objects have', () => {
       const code = object(
         'n: 0, onUpdate(to) { if (to !== this.name) return null; this.n++ }, onGet() { return this.n }'
       )
-      await using halves = await split((node) => node.put('k', { code, value: { name: node.id } }), { open })
+      await using halves = await split(
+        (node) => node.put('k', { code, value: { name: node.id } }),
+        { open }
+      )
       const update = (to: string) => halves.node.set('k', to, { update: true })
       await assert.rejects(update('neither'), { code: 'CONFLICT' })
       for (const to of ['n0', 'n1'])

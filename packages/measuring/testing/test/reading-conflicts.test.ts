@@ -72,7 +72,9 @@ test('the latest of the values without a context is the value at every node', as
 test('sets with ifMatch, which an update of the client sends, conflict', async (t) => {
   const { west, onBothSides } = await start(t)
   const { context } = await west.set('k', 'first')
-  await onBothSides((node, side) => node.set('k', side, { ifMatch: context, update: true, ttl: 'keep' }))
+  await onBothSides((node, side) =>
+    node.set('k', side, { ifMatch: context, update: true, ttl: 'keep' })
+  )
   assertConflict(await west.get('k'))
 })
 

@@ -23,7 +23,9 @@ describe('test network: the log of an object', () => {
   })
 
   it('shows an invalid result of selectReplicas', async () => {
-    const [first = '', ...others] = await failuresOf('export default { selectReplicas () { return 5 } }')
+    const [first = '', ...others] = await failuresOf(
+      'export default { selectReplicas () { return 5 } }'
+    )
     assert.match(first, /^select SELECTION_INVALID: selectReplicas returned no array/)
     assert.deepEqual(others, [])
   })

@@ -51,7 +51,8 @@ async function begin(options: TestNetworkOptions = {}) {
   }
   /** Leaves one sibling more. */
   const split = (timers = 0) => apart(() => add(west, timers).then(() => add(east, timers)))
-  const siblings = () => Math.max(...network.replicas('list').map(({ versions }) => versions.length))
+  const siblings = () =>
+    Math.max(...network.replicas('list').map(({ versions }) => versions.length))
   /** @param timers how many each side sets in the last split */
   const splitUntil = async (count: number, timers = 0) => {
     for (let left = count - 1; left > 0; left--) await split(left === 1 ? timers : 0)
@@ -65,7 +66,17 @@ async function begin(options: TestNetworkOptions = {}) {
     assert.deepEqual([value, answers?.length ?? 1, siblings()], [added, 1, 1])
   }
   const close = () => network.close()
-  return { network, west, east, apart, add, siblings, splitUntil, works, [Symbol.asyncDispose]: close }
+  return {
+    network,
+    west,
+    east,
+    apart,
+    add,
+    siblings,
+    splitUntil,
+    works,
+    [Symbol.asyncDispose]: close
+  }
 }
 
 for (const [kind, open, owner] of [
@@ -88,8 +99,12 @@ test('a failing onMerge is deployed, named by the error, and corrected', async (
   await using all = await begin()
   await all.west.put('list', { code: list(), ...asOwner })
   await all.splitUntil(17)
-  for (const code of [list('other: 1'), list(BROKEN)]) await all.east.deploy('list', { code, ...asOwner })
-  await assert.rejects(all.add(all.east), { code: 'SIBLINGS_FULL', message: /its onMerge fails.*log/ })
+  for (const code of [list('other: 1'), list(BROKEN)])
+    await all.east.deploy('list', { code, ...asOwner })
+  await assert.rejects(all.add(all.east), {
+    code: 'SIBLINGS_FULL',
+    message: /its onMerge fails.*log/
+  })
   await all.west.deploy('list', { code: list(MERGE), ...asOwner })
   await all.works()
 })
@@ -126,7 +141,10 @@ test('deploys cannot grow a record beyond its limit, and name the onMerge that h
   await all.splitUntil(12)
   const deploy = (merge: string) =>
     all.west.deploy('list', { code: `${list(merge)} // ${'x'.repeat(800_000)}`, ...asOwner })
-  await assert.rejects(deploy(BROKEN), { code: 'HANDLER_THREW', message: /a typo.*in the new code/ })
+  await assert.rejects(deploy(BROKEN), {
+    code: 'HANDLER_THREW',
+    message: /a typo.*in the new code/
+  })
   await deploy(MERGE)
   // Loading that much code has overdrawn the object's budget.
   await all.network.advance('4m')
@@ -204,7 +222,9 @@ test('with a rival beside it, an object is repaired, and the rival cannot take i
   const [owner] = network.nodes as [TestNode]
   await owner.put('k', { code: code(), value: { padding: 'x'.repeat(90_000) }, r: 1, w: 1 })
   await network.advance('1s')
-  const strangers = network.nodes.filter(({ id }) => !network.replicas('k').some(({ node }) => node === id))
+  const strangers = network.nodes.filter(
+    ({ id }) => !network.replicas('k').some(({ node }) => node === id)
+  )
   const stranger = strangers.find((node) => node !== owner) as TestNode
   const asStranger = { owned: true, ownerKey: createOperatorKey().privateKey }
   network.partition(strangers)
@@ -213,19 +233,25 @@ test('with a rival beside it, an object is repaired, and the rival cannot take i
   await stranger.deploy('k', { code: code('onDelete: () => false'), adopt: true, ...asStranger })
   network.heal()
   await network.advance('2m')
-  const [west, east] = network.nodes.filter((node) => !strangers.includes(node)) as [TestNode, TestNode]
+  const [west, east] = network.nodes.filter((node) => !strangers.includes(node)) as [
+    TestNode,
+    TestNode
+  ]
   // Each partition leaves one sibling more.
   for (let round = 0; round < 7; round++) {
     network.partition([west])
     await network.advance('10s')
-    for (const node of [west, east]) await node.put('k', { value: `${node.id} ${round}`, update: true })
+    for (const node of [west, east])
+      await node.put('k', { value: `${node.id} ${round}`, update: true })
     network.heal()
     await network.advance('1m')
   }
   await assert.rejects(owner.put('k', { value: 'more', update: true }), FULL)
 
   const inflated = `${code(BROKEN)} // ${'x'.repeat(60_000)}`
-  await assert.rejects(stranger.deploy('k', { code: inflated, ...asStranger }), { code: 'SIBLINGS_FULL' })
+  await assert.rejects(stranger.deploy('k', { code: inflated, ...asStranger }), {
+    code: 'SIBLINGS_FULL'
+  })
   await owner.deploy('k', { code: `${code(MERGE)} // ${'x'.repeat(10_000)}` })
   assert.equal((await owner.get('k')).value, 14)
 })
@@ -243,7 +269,8 @@ test('an always-writable class takes a corrected onMerge', async () => {
       }`)
     })
   let added = 0
-  const add = (node: TestNode) => node.classes.call('list', 'one', 'add', [added]).then(() => added++)
+  const add = (node: TestNode) =>
+    node.classes.call('list', 'one', 'add', [added]).then(() => added++)
   await deploy("throw new Error('a typo')")
   await add(west)
   for (let round = 0; round < 16; round++) await all.apart(() => add(west).then(() => add(east)))
@@ -262,7 +289,10 @@ test('the advice for plain values beside code works', async () => {
     await west.put('list', { code: code() })
     for (let at = 0; at < 16; at++) await east.put('list', { value: at, context })
   })
-  await assert.rejects(west.get('list'), { code: 'SIBLINGS_FULL', message: /no onUpdate, deploy one first/ })
+  await assert.rejects(west.get('list'), {
+    code: 'SIBLINGS_FULL',
+    message: /no onUpdate, deploy one first/
+  })
   await west.deploy('list', { code: code('onUpdate() {}') })
   await west.put('list', { value: null, update: true })
   const { value, siblings } = await west.get('list')

@@ -26,7 +26,11 @@ async function start(
 ) {
   const requests: Request[] = []
   const api = { fetch: (one: Request) => fetch(one, requests.push(one)), ...more }
-  const network = await createTestNetwork({ nodes: 3, story: false, servers: { 'https://api.test/v1': api } })
+  const network = await createTestNetwork({
+    nodes: 3,
+    story: false,
+    servers: { 'https://api.test/v1': api }
+  })
   let node = network.nodes[0] as TestNode
   await node.classes.deploy('caller', { code: CODE })
   const call = async (method: string, ...args: Value[]) =>
@@ -94,7 +98,8 @@ test('a response may take minutes, and one that hangs is closed while others go 
   await using it = await start(({ url }) =>
     url.endsWith('slow') ? slow.promise : url.endsWith('x') ? never() : new Response('quick')
   )
-  for (const path of ['x', 'slow', 'quick']) await it.call('send', path, `https://api.test/v1/${path}`)
+  for (const path of ['x', 'slow', 'quick'])
+    await it.call('send', path, `https://api.test/v1/${path}`)
   await it.network.advance('595s')
   slow.resolve(new Response('slow'))
   await it.network.advance('11m')
@@ -107,15 +112,20 @@ test('a response may take minutes, and one that hangs is closed while others go 
 
 test('bodies of 1 MiB go both ways, and one without end is cut off', async () => {
   const headers = { 'content-type': 'application/json' }
-  const endless = new ReadableStream({ pull: (controller) => controller.enqueue(new Uint8Array(65_536)) })
+  const endless = new ReadableStream({
+    pull: (controller) => controller.enqueue(new Uint8Array(65_536))
+  })
   await using it = await start(
-    async (request, attempt) => new Response(attempt === 1 ? await request.bytes() : endless, { headers })
+    async (request, attempt) =>
+      new Response(attempt === 1 ? await request.bytes() : endless, { headers })
   )
   await it.call('send', 1, 'https://api.test/v1', BODY_BYTES)
   await it.seen(1)
   await it.call('send', 2)
   assert.deepEqual(await it.seen(2), [`200 ${BODY_BYTES}`, '200 VALUE_TOO_LARGE'])
-  await assert.rejects(it.call('send', 3, 'https://api.test/v1', BODY_BYTES + 1), { code: 'VALUE_TOO_LARGE' })
+  await assert.rejects(it.call('send', 3, 'https://api.test/v1', BODY_BYTES + 1), {
+    code: 'VALUE_TOO_LARGE'
+  })
 })
 
 test('a new leader repeats a request that has no response, with its key', async () => {
@@ -165,10 +175,16 @@ test('an export has the requests that wait, and an import continues them', async
   await it.seen(1)
   await it.call('send', 2, 'https://api.test/v1/large', BODY_BYTES)
   await it.network.until(() => it.requests.length === 2)
-  await using other = await start(async (request) => new Response(`${(await request.bytes()).length}`))
+  await using other = await start(
+    async (request) => new Response(`${(await request.bytes()).length}`)
+  )
   const { ordered } = other.node
   const { id } = await ordered.cut({ isImport: true, leaseMs: 60_000 })
-  for (let page = await it.node.ordered.export(); ; page = await it.node.ordered.export(page.next)) {
+  for (
+    let page = await it.node.ordered.export();
+    ;
+    page = await it.node.ordered.export(page.next)
+  ) {
     for (const entry of page.objects) await ordered.import(entry.key, entry.versions, entry)
     await ordered.importSends(JSON.parse(JSON.stringify(page.sends ?? [])))
     if (page.next === undefined) break
@@ -203,7 +219,14 @@ test('a workflow reaches the paths of its own destinations alone, however it spe
     'https://pay.test/v1': { fetch, classes: ['lookup'] },
     'https://pay.test/v1/refunds': { fetch, classes: ['refund'] }
   }
-  await using network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false, servers })
+  await using network = await createTestNetwork({
+    nodes: 1,
+    n: 1,
+    r: 1,
+    w: 1,
+    story: false,
+    servers
+  })
   const node = network.nodes[0] as TestNode
   const code = await classCode(`export default async function ask(paths: string[]) {
     for (const path of paths) await fetch('https://pay.test/v1/' + path).catch(() => 'refused')

@@ -34,7 +34,10 @@ async function withRival(network: TestNetwork, code: string): Promise<TestNode> 
   const { replicas } = await network.nodes[0]!.inspect(KEY)
   const isHome = ({ id }: TestNode): boolean =>
     replicas.some(({ node, role }) => node === id && role === 'home')
-  const [home, others] = [network.nodes.find(isHome)!, network.nodes.filter((node) => !isHome(node))]
+  const [home, others] = [
+    network.nodes.find(isHome)!,
+    network.nodes.filter((node) => !isHome(node))
+  ]
   await home.as('alice').put(KEY, { value: 'first', update: true })
   await network.until(() => network.replicas(KEY).length === 3, '3m')
   network.partition(others)
@@ -75,20 +78,27 @@ for (const [what, onUpdate] of Object.entries({
       { updates: 3, gets: 3, secret: 'of 2', name: 'third' }
     )
     await alice.delete(KEY)
-    assert.equal((await network.nodes[0]!.inspect(KEY)).versions.filter(({ codeHash }) => codeHash).length, 1)
+    assert.equal(
+      (await network.nodes[0]!.inspect(KEY)).versions.filter(({ codeHash }) => codeHash).length,
+      1
+    )
   })
 
 test('a private cluster has no rivals: the null of any version fails the whole put', async () => {
   await using network = await createTestNetwork({ nodes: 6 })
   const home = await withRival(network, spy('return null'))
-  await assert.rejects(home.as('alice').put(KEY, { value: 'second', update: true }), { code: 'CONFLICT' })
+  await assert.rejects(home.as('alice').put(KEY, { value: 'second', update: true }), {
+    code: 'CONFLICT'
+  })
 })
 
 test('on an open network, the same code with another owner is a rival too, and both still refuse everybody else', async () => {
   await using network = await createTestNetwork({ nodes: 6, open: true })
   const home = await withRival(network, REAL)
   await home.as('alice').put(KEY, { value: 'second', update: true })
-  await assert.rejects(home.as('eve').put(KEY, { value: 'third', update: true }), { code: 'REFUSED' })
+  await assert.rejects(home.as('eve').put(KEY, { value: 'third', update: true }), {
+    code: 'REFUSED'
+  })
   await assert.rejects(home.as('eve').delete(KEY), { code: 'REFUSED' })
   const answers = (await answersAt(home)).map(({ updates, name }) => [updates, name])
   assert.deepEqual(answers.sort(), [

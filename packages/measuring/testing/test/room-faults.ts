@@ -8,7 +8,9 @@ import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index
 
 const code = await readObject(`${import.meta.dirname}/../../../../test/support/board.ts`)
 
-const codeWithGrace = await readObject(`${import.meta.dirname}/../../../../test/support/patient-board.ts`)
+const codeWithGrace = await readObject(
+  `${import.meta.dirname}/../../../../test/support/patient-board.ts`
+)
 
 /** After `missed`, the client reads how much has been said. */
 type Heard = { readonly number: number; readonly text?: string } | { read?: number }
@@ -38,7 +40,11 @@ export async function runRoom(seed: number, { hasGrace = false } = {}): Promise<
   const everybody: User[] = []
   const join = (): User => {
     const node = isCalm ? first : prng.pick(network.nodes)
-    const user: User = { room: node.room<Board>('board', id, { presence: { x: 0 } }), heard: [], pings: [] }
+    const user: User = {
+      room: node.room<Board>('board', id, { presence: { x: 0 } }),
+      heard: [],
+      pings: []
+    }
     user.room.on('welcome', (number) => user.heard.push({ number }))
     user.room.on('said', (said) => user.heard.push(said))
     user.room.on('ping', ({ value }) => user.pings.push(value))
@@ -86,7 +92,9 @@ export async function runRoom(seed: number, { hasGrace = false } = {}): Promise<
       .call('board', id, 'present')
       .catch(() => ({ coordinator: '' }))
     leader = network.nodes.find((node) => node.id === coordinator) ?? leader
-    const fault = prng.pick(isCalm ? ['crash', 'partition'] : ['crash', 'partition', 'pause', 'loss', 'all'])
+    const fault = prng.pick(
+      isCalm ? ['crash', 'partition'] : ['crash', 'partition', 'pause', 'loss', 'all']
+    )
     const victim = isCalm || prng.chance(0.6) ? leader : prng.pick(network.nodes)
     if (isCalm && victim === first) continue
     const ms = isCalm ? 4_000 : prng.pick([1_000, 6_000, 25_000])
@@ -111,7 +119,9 @@ export async function runRoom(seed: number, { hasGrace = false } = {}): Promise<
     const seen = room.peers.map((peer) => `${peer.id} ${peer.presence.x}`)
     return room.status === 'joined' && seen.sort().join() === others.sort().join()
   }
-  await network.until(() => users.every(isRight), '15s').catch(() => assert.fail('the peers are still wrong'))
+  await network
+    .until(() => users.every(isRight), '15s')
+    .catch(() => assert.fail('the peers are still wrong'))
   await network.advance(hasGrace ? '35s' : '25s')
   await board.say('last')
   await network.advance('1s')
@@ -121,11 +131,20 @@ export async function runRoom(seed: number, { hasGrace = false } = {}): Promise<
     checkEvents(heard, texts)
     assert.equal(new Set(pings).size, pings.length, 'an emitted call has run twice')
   }
-  for (const { heard } of users) assert.deepEqual(heard.at(-1), { number: texts.length, text: 'last' })
+  for (const { heard } of users)
+    assert.deepEqual(heard.at(-1), { number: texts.length, text: 'last' })
   const present = users.map(({ room }) => room.id)
-  assert.deepEqual((await board.present()).ids.sort(), present.toSorted(), 'a connection has not left')
+  assert.deepEqual(
+    (await board.present()).ids.sort(),
+    present.toSorted(),
+    'a connection has not left'
+  )
   for (const [connection, reasons] of Object.entries(await board.history())) {
-    assert.equal(reasons.length, present.includes(connection) ? 0 : 1, 'a join has not exactly one leave')
+    assert.equal(
+      reasons.length,
+      present.includes(connection) ? 0 : 1,
+      'a join has not exactly one leave'
+    )
     assert.ok(!(isCalm && reasons[0] === 'lost'), 'a change of leader has made somebody leave')
   }
 }
@@ -152,7 +171,8 @@ async function instanceLedElsewhere(network: TestNetwork): Promise<string> {
   const [{ id, classes }] = network.nodes as [TestNode]
   await network.advance('10s')
   for (let number = 0; ; number++)
-    if ((await classes.call('board', `b${number}`, 'present')).coordinator !== id) return `b${number}`
+    if ((await classes.call('board', `b${number}`, 'present')).coordinator !== id)
+      return `b${number}`
 }
 
 function ignore(call: Promise<unknown>): void {

@@ -12,13 +12,17 @@ const TELLING_SEEDS = [1, 2, 3, 11]
 
 for (let seed = 1; seed <= 11; seed++)
   test(
-    forReleaseIf(!TELLING_SEEDS.includes(seed), `a room keeps its promises under the faults of seed ${seed}`),
+    forReleaseIf(
+      !TELLING_SEEDS.includes(seed),
+      `a room keeps its promises under the faults of seed ${seed}`
+    ),
     () => runRoom(seed)
   )
 
 for (const seed of [1, 3, 5])
-  test(forReleaseIf(seed !== 5, `so does a room with a grace period, under those of seed ${seed}`), () =>
-    runRoom(seed, { hasGrace: true })
+  test(
+    forReleaseIf(seed !== 5, `so does a room with a grace period, under those of seed ${seed}`),
+    () => runRoom(seed, { hasGrace: true })
   )
 
 /** `seed`: where the search begins. */

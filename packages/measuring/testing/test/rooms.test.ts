@@ -48,19 +48,27 @@ test('peers see each other at any gateway, and their values are not written', as
   const { revision } = await a.classes.call('board', 'b', 'present')
   for (let x = 1; x <= 100; x++) ann.setPresence({ x })
   await network.advance(100)
-  assert.deepEqual(bob.peers, [{ id: ann.id, user: 'ann', info: { name: 'ann' }, presence: { x: 100 } }])
+  assert.deepEqual(bob.peers, [
+    { id: ann.id, user: 'ann', info: { name: 'ann' }, presence: { x: 100 } }
+  ])
   assert.equal((await a.classes.call('board', 'b', 'present')).revision, revision)
 
   const cyd = await join(c, 'cyd')
   assert.deepEqual(cursors(cyd), ['ann 100', 'bob 0'])
   const { count, connections } = await b.classes.connections('board', 'b')
-  assert.deepEqual([count, connections.map(({ gateway }) => gateway).sort()], [3, ['n0', 'n1', 'n2']])
+  assert.deepEqual(
+    [count, connections.map(({ gateway }) => gateway).sort()],
+    [3, ['n0', 'n1', 'n2']]
+  )
 
   const id = bob.id!
   await bob.leave()
   assert.deepEqual((await world.board().history())[id], ['left'])
   await network.advance(100)
-  assert.deepEqual([cursors(ann), bob.status, bob.peers, bob.error], [['cyd 0'], 'left', [], undefined])
+  assert.deepEqual(
+    [cursors(ann), bob.status, bob.peers, bob.error],
+    [['cyd 0'], 'left', [], undefined]
+  )
   await assert.rejects(bob.call.say('late'), { code: 'NOT_JOINED' })
 })
 
@@ -111,7 +119,9 @@ test('the class decides who joins, and a client cannot run its hooks', async () 
   const ann = await join(a)
   for (const method of ['onJoin', 'onLeave', '#onJoin', '#onLeave', 'room']) {
     await assert.rejects(a.classes.call('board', 'b', method, ['left']), { code: 'METHOD_UNKNOWN' })
-    await assert.rejects((ann.call as RoomHandle['call'])[method]!('left'), { code: 'METHOD_UNKNOWN' })
+    await assert.rejects((ann.call as RoomHandle['call'])[method]!('left'), {
+      code: 'METHOD_UNKNOWN'
+    })
   }
   assert.deepEqual(await board().history(), { [ann.id!]: [] })
 })
@@ -168,7 +178,10 @@ test('a connection that the class ends, or whose instance it deletes, hears the 
   const id = bob.id!
   assert.deepEqual([await ann.call.kick(id), await ann.call.kick(id)], [true, false])
   await network.advance('5s')
-  assert.deepEqual([bob.status, bob.error?.code, bob.error?.message], ['left', 'DISCONNECTED', 'be nice'])
+  assert.deepEqual(
+    [bob.status, bob.error?.code, bob.error?.message],
+    ['left', 'DISCONNECTED', 'be nice']
+  )
   assert.deepEqual(
     [bob.heard[1], (await board().history())[id], ann.peers],
     ['welcome -1', ['disconnected'], []]
@@ -189,8 +202,9 @@ test('a connection leaves although onLeave throws, and the log says why', async 
   await network.advance('5s')
   assert.equal((await board().present()).size, 0)
   assert.equal(
-    network.ordered.logs('board/b').filter((line) => /a mistake in onLeave/.test(JSON.stringify(line)))
-      .length,
+    network.ordered
+      .logs('board/b')
+      .filter((line) => /a mistake in onLeave/.test(JSON.stringify(line))).length,
     1
   )
 })
@@ -263,7 +277,9 @@ test('a deploy keeps the connections, and one that is no room any more lets them
   await using world = await start()
   const { network, a, join } = world
   const ann = await join(a)
-  await a.classes.deploy('board', { code: await roomCode("edition() { this.room.broadcast('tick', null) }") })
+  await a.classes.deploy('board', {
+    code: await roomCode("edition() { this.room.broadcast('tick', null) }")
+  })
   await a.classes.call('board', 'b', 'edition')
   await network.advance(100)
   assert.deepEqual(ann.heard, ['welcome 0', 'tick'])
@@ -281,10 +297,16 @@ test('values that are too large are refused, and the room goes on', async () => 
   assert.throws(() => ann.setPresence(large), { code: 'VALUE_TOO_LARGE' })
   assert.throws(() => ann.setPresence({ x: Symbol() as never }), { code: 'VALUE_INVALID' })
   assert.throws(() => a.room('board', 'b', { presence: large }), { code: 'VALUE_TOO_LARGE' })
-  await assert.rejects(ann.call.ping('x', 70_000), { code: 'VALUE_TOO_LARGE', message: /the event ping/ })
+  await assert.rejects(ann.call.ping('x', 70_000), {
+    code: 'VALUE_TOO_LARGE',
+    message: /the event ping/
+  })
   await ann.call.say('fine')
   await network.advance(100)
-  assert.deepEqual([bob.heard, cursors(bob), ann.presence], [['welcome 0', 'fine'], ['ann 0'], { x: 0 }])
+  assert.deepEqual(
+    [bob.heard, cursors(bob), ann.presence],
+    [['welcome 0', 'fine'], ['ann 0'], { x: 0 }]
+  )
 })
 
 test('a flood of emits is dropped at its gateway', async () => {
@@ -308,7 +330,9 @@ for (const flood of [2_000, 100_000])
     async () => {
       await using world = await start(3)
       const { network, a } = world
-      await a.classes.deploy('hall', { code: await roomCode('static roomOptions = { presence: false }') })
+      await a.classes.deploy('hall', {
+        code: await roomCode('static roomOptions = { presence: false }')
+      })
       const ends: Record<string, number> = {}
       const count = (update: RoomUpdate): void => {
         const end = update.type === 'left' ? String(update.error?.code) : update.type
@@ -454,7 +478,9 @@ test('the connections of an imported room leave once, also if the room is new', 
   assert.deepEqual([await fresh.history(), await fresh.texts()], [former, ['kept']])
 
   const wrong = { ...entry, rows: [{ ...connection!, key: 'row' }] }
-  await assert.rejects(a.ordered.import('board/b', entry.versions, wrong), { code: 'REQUEST_INVALID' })
+  await assert.rejects(a.ordered.import('board/b', entry.versions, wrong), {
+    code: 'REQUEST_INVALID'
+  })
 })
 
 test('an export of a crowded room has each connection and each row once', async () => {
@@ -489,7 +515,10 @@ test('a client that joins again replaces its earlier connection, also in a full 
     read() { return this.hooks }`)
   await a.classes.deploy('hall', { code })
   const { coordinator } = await a.classes.call('hall', 'h', 'read')
-  const [dying, other] = network.nodes.filter(({ id }) => id !== coordinator) as [TestNode, TestNode]
+  const [dying, other] = network.nodes.filter(({ id }) => id !== coordinator) as [
+    TestNode,
+    TestNode
+  ]
   const { id } = dying.classes.join('hall', 'h', {}, () => {})
   await network.advance('1s')
   dying.crash()
@@ -564,7 +593,9 @@ test('a grace period keeps the seat, and ends with a return, a disconnect or its
   // The same user returns with another client, as after a reload.
   await vanish('ann')
   await assert.rejects(a.as('bob').room('hall', 'h').ready, { code: 'ROOM_FULL' })
-  await assert.rejects(a.as('ann').room('hall', 'h', { args: ['banned'] }).ready, { code: 'REFUSED' })
+  await assert.rejects(a.as('ann').room('hall', 'h', { args: ['banned'] }).ready, {
+    code: 'REFUSED'
+  })
   const ann = a.as('ann').room('hall', 'h')
   await ann.ready
   assert.deepEqual(await news(), [
@@ -622,7 +653,9 @@ test('a grace period keeps the seat, and ends with a return, a disconnect or its
 test('an event for a connection that is gone reaches nobody', async () => {
   await using world = await start(3)
   const { network, a } = world
-  const code = await roomCode(`whisper(id) { this.room.broadcast('told', id, { to: this.room.get(id) }) }`)
+  const code = await roomCode(
+    `whisper(id) { this.room.broadcast('told', id, { to: this.room.get(id) }) }`
+  )
   await a.classes.deploy('hall', { code })
   const [room, told] = [a.room('hall', 'h'), [] as unknown[]]
   room.on('told', (value) => told.push(value))
@@ -664,7 +697,8 @@ test('a deploy names a member that hides this.room, and hooks of a class that is
 test('a call with `user: false` keeps the user of its connection', async () => {
   await using network = await createTestNetwork({ nodes: 1, n: 1 })
   const node = network.nodes[0]!
-  const source = 'export default class Hall { onJoin() {} who() { return comet.caller.user ?? null } }'
+  const source =
+    'export default class Hall { onJoin() {} who() { return comet.caller.user ?? null } }'
   await node.classes.deploy('hall', { code: await classCode(source) })
   const connection = node.classes.join('hall', 'h', { actAs: { user: 'ann' } }, () => {})
   await network.advance('1s')

@@ -27,7 +27,8 @@ async function start(more = '', options: TestNetworkOptions = {}) {
   await a.ordered.deploy('shelf', { code: shelf(more) })
   const run = async (...calls: Value[][]) =>
     (await b.ordered.get('shelf', { payload: calls })).value as Value[]
-  const keys = async () => (await b.ordered.rows('shelf', { limit: 1_000 })).rows.map(({ key }) => key)
+  const keys = async () =>
+    (await b.ordered.rows('shelf', { limit: 1_000 })).rows.map(({ key }) => key)
   return { network, a, b, run, keys, [Symbol.asyncDispose]: network.close }
 }
 
@@ -35,11 +36,16 @@ test('rows read like a sorted map, whether they are on the disk, in the log, or 
   await using world = await start()
   const prng = createPrng('rows')
   const key = () =>
-    Array.from({ length: prng.below(3) }, () => prng.pick(['a', 'b', '\0', '\uffff', '😀'])).join('')
+    Array.from({ length: prng.below(3) }, () => prng.pick(['a', 'b', '\0', '\uffff', '😀'])).join(
+      ''
+    )
   const order = (x: string, y: string) => Buffer.compare(Buffer.from(x), Buffer.from(y))
   const model = new Map<string, Value>()
   const draw = (step: number): [call: Value[], result: Value] => {
-    const [kind, name] = [prng.pick(['put', 'put', 'delete', 'get', 'list', 'list', 'count']), key()]
+    const [kind, name] = [
+      prng.pick(['put', 'put', 'delete', 'get', 'list', 'list', 'count']),
+      key()
+    ]
     if (kind === 'put') model.set(name, step)
     if (kind === 'delete') model.delete(name)
     if (kind === 'put' || kind === 'delete') return [[kind, name, step], null]
@@ -50,7 +56,8 @@ test('rows read like a sorted map, whether they are on the disk, in the log, or 
       .filter((one) => one.startsWith(prefix ?? '') && order(one, start ?? '') >= 0)
       .filter(
         (one) =>
-          (end == null || order(one, end) < 0) && (after == null || order(one, after) === (reverse ? -1 : 1))
+          (end == null || order(one, end) < 0) &&
+          (after == null || order(one, after) === (reverse ? -1 : 1))
       )
       .sort((x, y) => (reverse ? order(y, x) : order(x, y)))
     const rows = within.slice(0, limit).map((one) => ({ key: one, value: model.get(one)! }))
@@ -83,9 +90,12 @@ test('only an event that commits changes rows, and that gives a new revision', a
   const revision = async () => (await a.ordered.inspect('shelf')).revision!
   const first = await revision()
   await assert.rejects(run(['put', 'thrown', 1], ['fail']), { code: 'HANDLER_THREW' })
-  await assert.rejects(a.ordered.put('shelf', { value: { key: 'refused', result: null }, update: true }), {
-    code: 'REFUSED'
-  })
+  await assert.rejects(
+    a.ordered.put('shelf', { value: { key: 'refused', result: null }, update: true }),
+    {
+      code: 'REFUSED'
+    }
+  )
   await assert.rejects(a.ordered.delete('shelf'), { code: 'REFUSED' })
   const upgrade = shelf(`onUpgrade() { comet.rows.put('dry run', 1) }`)
   await a.ordered.deploy('shelf', { code: upgrade, dryRun: true })
@@ -123,7 +133,10 @@ test('the rows of a leader that is cut off are discarded, and all nodes crashing
   const put = (node: TestNode, key: string) =>
     node.ordered.get('shelf', { payload: [['put', key, 1], ['count']] })
   const [lost, kept] = await Promise.allSettled([put(leader!, 'discarded'), put(follower!, 'kept')])
-  assert.deepEqual([lost.status, kept.status === 'fulfilled' && kept.value.value], ['rejected', [null, 2]])
+  assert.deepEqual(
+    [lost.status, kept.status === 'fulfilled' && kept.value.value],
+    ['rejected', [null, 2]]
+  )
   network.heal()
   await network.advance('10s')
   for (const node of network.nodes) node.crash()
@@ -218,7 +231,9 @@ test('in a class, a method sees the rows of onPut and onUpgrade, and commits wit
     code: await codeOf(`onUpgrade() { notes.put('refused', 1); return null }`)
   })
   await notes.add('b')
-  await node.classes.deploy('notes', { code: await codeOf(`onUpgrade() { notes.delete('welcome') }`) })
+  await node.classes.deploy('notes', {
+    code: await codeOf(`onUpgrade() { notes.delete('welcome') }`)
+  })
   assert.deepEqual(await notes.all(), ['a', 'b'])
 })
 
@@ -238,10 +253,13 @@ test('rows commit with the messages that an event sends, and with the one that i
     onAnswer({ error, context }) { if (error) comet.rows.delete(context) }
   }`)
   await node.classes.deploy('ledger', { code })
-  for (const key of ['accepted', 'refused']) await node.classes.call('ledger', 'a', 'tell', [key, 'b'])
+  for (const key of ['accepted', 'refused'])
+    await node.classes.call('ledger', 'a', 'tell', [key, 'b'])
   await network.advance('10s')
   assert.deepEqual((await node.ordered.rows('ledger/a')).rows, [{ key: 'accepted', value: 'b' }])
-  assert.deepEqual((await node.ordered.rows('ledger/b')).rows, [{ key: 'accepted', value: 'received' }])
+  assert.deepEqual((await node.ordered.rows('ledger/b')).rows, [
+    { key: 'accepted', value: 'received' }
+  ])
 })
 
 /** All entries of an export. `between` runs after each page that has some. */
@@ -249,7 +267,9 @@ async function exported(node: TestNode, between = async (): Promise<unknown> => 
   const [entries, unread]: [ExportedObject[], string[]] = [[], []]
   let next: string | undefined
   do {
-    const page = await (key === undefined ? node.ordered.export(next) : node.ordered.exportOne(key, { next }))
+    const page = await (key === undefined
+      ? node.ordered.export(next)
+      : node.ordered.exportOne(key, { next }))
     entries.push(...page.objects)
     unread.push(...page.unread)
     if (page.objects.length > 0) await between()
@@ -261,7 +281,11 @@ async function exported(node: TestNode, between = async (): Promise<unknown> => 
 async function imported(node: TestNode, entries: readonly ExportedObject[], key = 'copy') {
   for (const entry of entries) await node.ordered.import(key, entry.versions, entry)
   const { count, rows } = await node.ordered.rows(key, { reverse: true, limit: 1 })
-  return { count, last: rows[0], events: (entries.at(-1)!.versions[0]!.value as { events: number }).events }
+  return {
+    count,
+    last: rows[0],
+    events: (entries.at(-1)!.versions[0]!.value as { events: number }).events
+  }
 }
 
 test('an export has the rows and the state of one moment, while the object is written', async () => {
@@ -317,7 +341,12 @@ test('an import replaces the rows at once, and not at all if a part is missing',
   const { network, a, run, keys } = world
   for (const from of [0, 1_000, 2_000]) await run(['fill', from, from + 1_000, 1])
   const { entries } = await exported(a)
-  const [first, second, , last] = entries as [ExportedObject, ExportedObject, ExportedObject, ExportedObject]
+  const [first, second, , last] = entries as [
+    ExportedObject,
+    ExportedObject,
+    ExportedObject,
+    ExportedObject
+  ]
   await run(['put', '', 'since the export'])
   await assert.rejects(imported(a, [first, second, second, last], 'shelf'), { code: 'CONFLICT' })
   assert.deepEqual(
@@ -327,7 +356,8 @@ test('an import replaces the rows at once, and not at all if a part is missing',
   await network.advance('61m')
   await assert.rejects(imported(a, entries.slice(2), 'shelf'), { code: 'CONFLICT' })
   assert.equal((await keys())[0], '')
-  for (let time = 0; time < 2; time++) assert.equal((await imported(a, entries, 'shelf')).count, 3_000)
+  for (let time = 0; time < 2; time++)
+    assert.equal((await imported(a, entries, 'shelf')).count, 3_000)
   await a.ordered.import('shelf', last.versions, { rows: [{ key: 'only', value: 1 }] })
   assert.deepEqual(await keys(), ['only'])
   await a.ordered.import('shelf', last.versions)

@@ -33,11 +33,18 @@ async function start(
   fetch: (request: Request, attempt: number) => ReturnType<TestServer['fetch']>
 ) {
   const requests: Request[] = []
-  const api = { classes: ['flow'], fetch: (request: Request) => fetch(request, requests.push(request)) }
+  const api = {
+    classes: ['flow'],
+    fetch: (request: Request) => fetch(request, requests.push(request))
+  }
   const network = await createTestNetwork({ nodes: 3, story: false, servers: { [url]: api } })
   t.after(network.close)
   await network.nodes[0]!.classes.deploy('flow', { code })
-  return { network, requests, runOf: (id: string, at = 0) => network.nodes[at]!.workflow('flow', id) }
+  return {
+    network,
+    requests,
+    runOf: (id: string, at = 0) => network.nodes[at]!.workflow('flow', id)
+  }
 }
 
 const OPENAI = 'https://api.openai.com/v1'
@@ -52,13 +59,17 @@ test('openai retries by itself, times out, uploads and collects a stream', async
     if (attempt === 1) return Response.json({}, { status: 429, headers: { 'retry-after': '2' } })
     if (request.url.endsWith('files'))
       return Response.json({ id: await ((await request.formData()).get('file') as File).text() })
-    const { messages, stream } = (await request.json()) as { messages: [{ content: string }]; stream?: true }
+    const { messages, stream } = (await request.json()) as {
+      messages: [{ content: string }]
+      stream?: true
+    }
     if (stream) return new Response(`${event('a')}${event('b', 'stop')}data: [DONE]\n\n`, EVENTS)
     if (messages[0].content === 'hang') return new Promise(() => {})
     return Response.json({ choices: [{ message: { content: 'héllo' } }] })
   })
   const results = []
-  for (const task of ['greet', 'upload', 'helper', 'hang']) results.push(await runOf(task).run(task))
+  for (const task of ['greet', 'upload', 'helper', 'hang'])
+    results.push(await runOf(task).run(task))
   assert.deepEqual(results, ['héllo', 'rows', 'ab', 'APIConnectionTimeoutError'])
   assert.equal(requests.length, 7)
   assert.deepEqual(
@@ -71,7 +82,12 @@ for (const isKilled of [false, true])
   test(`a model's answer is read while it arrives${isKilled ? ', and throws if its leader dies' : ''}`, async (t) => {
     const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>()
     const writer = writable.getWriter()
-    const { network, requests, runOf } = await start(t, AGENT, OPENAI, () => new Response(readable, EVENTS))
+    const { network, requests, runOf } = await start(
+      t,
+      AGENT,
+      OPENAI,
+      () => new Response(readable, EVENTS)
+    )
     await runOf('a').start('stream')
     const bytes = Buffer.from(event('one ') + event('€'))
     const cut = bytes.indexOf('€') + 1
@@ -87,7 +103,10 @@ for (const isKilled of [false, true])
     else void writer.close()
     await network.advance('10s')
     const other = network.nodes.findIndex(({ id }) => id !== leader)
-    assert.equal(await runOf('a', other).result(), isKilled ? 'one € TypeError FETCH_FAILED' : 'one €')
+    assert.equal(
+      await runOf('a', other).result(),
+      isKilled ? 'one € TypeError FETCH_FAILED' : 'one €'
+    )
     assert.equal(requests.length, 1)
   })
 
@@ -108,7 +127,9 @@ test('fetch refuses what is past a limit where code can catch it, and can be abo
   const { runOf } = await start(t, code, 'https://api.test', async (request) => {
     if (request.url.endsWith('hang')) return new Promise(() => {})
     if (request.url.endsWith('moved')) return Response.redirect('https://other.test/')
-    const endless = new ReadableStream({ pull: (controller) => controller.enqueue(new Uint8Array(65_536)) })
+    const endless = new ReadableStream({
+      pull: (controller) => controller.enqueue(new Uint8Array(65_536))
+    })
     return request.method === 'GET'
       ? new Response(endless, EVENTS)
       : new Response(await request.bytes(), { headers: { 'content-type': 'application/json' } })

@@ -9,7 +9,9 @@ const greeting = (text: string): string => `export default { onGet() { return '$
 async function afterOtherDeploys(options: TestNetworkOptions): Promise<unknown[]> {
   await using network = await createTestNetwork({ nodes: 3, ...options })
   const creator = network.nodes[0]!
-  await creator.put('greeting', { code: greeting('first').replace('{ onGet', '{ onUpdate() {}, onGet') })
+  await creator.put('greeting', {
+    code: greeting('first').replace('{ onGet', '{ onUpdate() {}, onGet')
+  })
   const shown = []
   for (const node of [network.nodes[1]!, await network.join()]) {
     await Promise.allSettled([node.deploy('greeting', { code: greeting(node.id) })])

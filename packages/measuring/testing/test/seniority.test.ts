@@ -82,7 +82,12 @@ for (const [who, terms] of Object.entries<Contest>({
     await assert.rejects(laptop.delete(key, { payload: 'theirs' }), { code: 'REFUSED' })
     const { context } = await owner.get(key, { payload: 'secret' })
     await laptop.put(key, { value, pin: theirPin, update: true })
-    await owner.put(key, { value: { word: 'mine', text: 'new' }, pin, ifMatch: context, update: true })
+    await owner.put(key, {
+      value: { word: 'mine', text: 'new' },
+      pin,
+      ifMatch: context,
+      update: true
+    })
     await assertValue(network.nodes, key, 'new')
 
     await owner.delete(key, { payload: 'mine', pin })
@@ -129,7 +134,12 @@ for (const [what, theirs] of Object.entries<Put>({
   })
 
 test('an object with R = 1 waits for a second home once, and does without if none answers', async () => {
-  await using network = await createTestNetwork({ nodes: 8, open: true, latencyMs: 50, story: false })
+  await using network = await createTestNetwork({
+    nodes: 8,
+    open: true,
+    latencyMs: 50,
+    story: false
+  })
   const node = network.nodes[0]!
   const keys: string[] = []
   for (let key = 'k'; keys.length < 2; key += '+')
@@ -148,7 +158,12 @@ test('an object with R = 1 waits for a second home once, and does without if non
 })
 
 test('two newcomers that were offline together do not outvote the homes', async () => {
-  await using network = await createTestNetwork({ nodes: 3, open: true, probationMs: 600_000, story: false })
+  await using network = await createTestNetwork({
+    nodes: 3,
+    open: true,
+    probationMs: 600_000,
+    story: false
+  })
   const owner = network.nodes[0]!
   await network.advance('3m')
   for (const key of 'abcdefgh') await owner.put(key, { code: MINE })
@@ -167,7 +182,9 @@ test('a pinned delete removes only the rival', async () => {
   await using network = await open()
   const { owner, laptop, key } = await contest(network)
   await laptop.delete(key, { pin: sha256(THEIRS), payload: 'theirs' })
-  await assert.rejects(owner.delete(key, { pin: sha256(THEIRS), payload: 'mine' }), { code: 'PIN_MISMATCH' })
+  await assert.rejects(owner.delete(key, { pin: sha256(THEIRS), payload: 'mine' }), {
+    code: 'PIN_MISMATCH'
+  })
   const { value, siblings } = await owner.get(key)
   assert.deepEqual([value, siblings], ['mine', undefined])
 })
@@ -203,12 +220,19 @@ test('a rival whose change exceeds a limit does not keep another rival from chan
   const late = await network.join()
   network.partition([late])
   await network.advance('90s')
-  await late.put(key, { r: 1, w: 1, code: 'export default { reads: 0, onGet () { return ++this.reads } }' })
+  await late.put(key, {
+    r: 1,
+    w: 1,
+    code: 'export default { reads: 0, onGet () { return ++this.reads } }'
+  })
   network.heal()
   await network.advance('2m')
   for (const reads of [1, 2]) {
     const { siblings = [] } = await owner.get(key)
-    assert.deepEqual(new Set(siblings.map(({ value }) => value)), new Set(['mine', 'theirs', reads]))
+    assert.deepEqual(
+      new Set(siblings.map(({ value }) => value)),
+      new Set(['mine', 'theirs', reads])
+    )
   }
 })
 
@@ -225,7 +249,10 @@ test('a rival cannot give copies of the key away', async () => {
 
 test('onMerge runs on the state of the object, and receives the rival', async () => {
   await using network = await open()
-  const code = guarded('mine', 'onMerge (all) { this.heard = all.flatMap(({ state }) => state.heard) }')
+  const code = guarded(
+    'mine',
+    'onMerge (all) { this.heard = all.flatMap(({ state }) => state.heard) }'
+  )
   const { owner, key } = await contest(network, {
     mine: { code },
     theirs: { code, value: { text: 'theirs' } }

@@ -70,7 +70,10 @@ test('a user may come from a key file or from JSON, and anything else is refused
   assert.equal(await who({ user: JSON.parse(JSON.stringify(user)) }), user.id)
   assert.equal(await who({ user: false }), null)
   for (const wrong of ['ann', '', null, user.secret, createUser(), { ...user, id: publicKey }])
-    await assert.rejects(who({ user: wrong }), { code: 'REQUEST_INVALID', message: /await createUser/ })
+    await assert.rejects(who({ user: wrong }), {
+      code: 'REQUEST_INVALID',
+      message: /await createUser/
+    })
   await assert.rejects(who({ user, actAs: { user: 'ann' } }), /one user/)
   await assert.rejects(node.import('who', [], { user } as object), /no option "user"/)
 })

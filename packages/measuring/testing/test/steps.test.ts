@@ -23,7 +23,10 @@ async function installed(t: TestContext): Promise<string> {
   const copy = async (name: string, from: string, exports: object) => {
     await mkdir(join(packages, name), { recursive: true })
     await cp(join(import.meta.dirname, from), join(packages, name), { recursive: true })
-    await writeFile(join(packages, name, 'package.json'), JSON.stringify({ type: 'module', exports }))
+    await writeFile(
+      join(packages, name, 'package.json'),
+      JSON.stringify({ type: 'module', exports })
+    )
   }
   await copy('halley-dht', '../../../interfaces/client/src', { './steps': './steps/caller.ts' })
   await copy('@halley/model', '../../../dht/model/src', { './*': './*.ts' })
@@ -40,7 +43,11 @@ export default async function flow(input?: unknown) {
   ${body}
 }`
   const urls = Object.entries(servers).map(([name, server]) => [`https://${name}.example`, server])
-  const network = await createTestNetwork({ nodes: 3, story: false, servers: Object.fromEntries(urls) })
+  const network = await createTestNetwork({
+    nodes: 3,
+    story: false,
+    servers: Object.fromEntries(urls)
+  })
   t.after(network.close)
   const node = network.nodes[0]!
   await node.classes.deploy('flow', { code: await classCode(text, await installed(t)) })
@@ -62,8 +69,15 @@ function assertFailures(
 }
 
 test('a workflow gets the types of the functions', () => {
-  const functions = { add: (a: number, b?: number) => a + (b ?? 0), now: async () => new Date(0), limit: 5 }
-  const db: Steps<typeof functions> = { add: async (a, b) => functions.add(a, b), now: functions.now }
+  const functions = {
+    add: (a: number, b?: number) => a + (b ?? 0),
+    now: async () => new Date(0),
+    limit: 5
+  }
+  const db: Steps<typeof functions> = {
+    add: async (a, b) => functions.add(a, b),
+    now: functions.now
+  }
   // @ts-expect-error: the argument is a number
   void db.add('1')
   // @ts-expect-error: only functions are steps
@@ -166,7 +180,11 @@ test('a server that is down, slow, wrongly signed or something else fails the st
     Object.fromEntries(counted)
   )
   assertFailures(await runOf().run([...Object.keys(servers), 'unlisted']), [
-    [false, 'FETCH_FAILED', /work at https:\/\/down\.example has failed in attempt 2: .*ECONNREFUSED/],
+    [
+      false,
+      'FETCH_FAILED',
+      /work at https:\/\/down\.example has failed in attempt 2: .*ECONNREFUSED/
+    ],
     [false, 'TIMEOUT', /attempt 2: no response within 120000 ms/],
     [false, 'STEP_UNVERIFIED', /give the destination a "secret"/],
     [false, 'STEP_UNVERIFIED', /its secret is not that of the destination/],
@@ -210,7 +228,12 @@ test('a payment that is cancelled during any attempt or pause gives back what it
   )
   const afterReserve = ['reserve', 'undo reserve']
   const afterCharge = ['reserve', 'charge', 'undo charge', 'undo reserve']
-  for (const [attempt, expected] of [afterReserve, afterReserve, afterCharge, afterCharge].entries())
+  for (const [attempt, expected] of [
+    afterReserve,
+    afterReserve,
+    afterCharge,
+    afterCharge
+  ].entries())
     for (const isHeld of attempt % 2 === 0 ? [true, false] : [true]) {
       const id = `${attempt}-${isHeld}`
       const held = Promise.withResolvers<void>()
@@ -263,7 +286,10 @@ test('a step that is retried after a cancellation lets no other branch begin wor
   await network.advance('30s')
   held.resolve()
   await assert.rejects(runOf().result(), { code: 'RUN_CANCELLED' })
-  assert.deepEqual([seen, (await runOf().status()).progress], [['in flight', 'in flight'], 'in flight'])
+  assert.deepEqual(
+    [seen, (await runOf().status()).progress],
+    [['in flight', 'in flight'], 'in flight']
+  )
 })
 
 test('a method that calls a step is told to use a workflow', async (t) => {

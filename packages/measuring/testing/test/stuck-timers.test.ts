@@ -13,7 +13,9 @@ test('more than a page of timers without their quorum hold up no others, and run
   const [first, second] = network.nodes as [TestNode, TestNode]
   const strict = keysLike('strict', 1_100)
   for (let at = 0; at < strict.length; at += 20)
-    await Promise.all(strict.slice(at, at + 20).map((key) => first.put(key, { code: codeOf('1m'), r: 2 })))
+    await Promise.all(
+      strict.slice(at, at + 20).map((key) => first.put(key, { code: codeOf('1m'), r: 2 }))
+    )
   await first.put('reminder', { code: codeOf('90s') })
   const hasRung = async (key: string) => ((await first.get(key)).value as { rang: boolean }).rang
 

@@ -6,7 +6,8 @@ import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../sr
 
 const objectWith = (members = '') =>
   `export default { items: [], onUpdate({ add }) { this.items.push(add) }, ${members} }`
-const UNION = 'onMerge(all) { this.items = [...new Set(all.flatMap(({ state }) => state.items))].sort() }'
+const UNION =
+  'onMerge(all) { this.items = [...new Set(all.flatMap(({ state }) => state.items))].sort() }'
 
 /** A network of which either half can write. */
 async function start(t: TestContext, options: TestNetworkOptions = {}) {
@@ -22,7 +23,8 @@ async function start(t: TestContext, options: TestNetworkOptions = {}) {
     network.heal()
     await network.advance('25s')
   }
-  const add = (node: TestNode, key: string, add = node.id) => node.put(key, { value: { add }, update: true })
+  const add = (node: TestNode, key: string, add = node.id) =>
+    node.put(key, { value: { add }, update: true })
   const cross = (...keys: string[]) =>
     apart(async () => {
       for (const key of keys) await Promise.all([add(west, key), add(east, key)])
@@ -58,7 +60,10 @@ test('siblings that last are reported with their cause, also after a restart, un
   const upgrade = `${UNION}, onUpgrade({ items }) { if (items.length > 0) throw new Error('no'); return { items } }`
   await apart(async () => {
     for (const node of [west, east])
-      await Promise.all([add(node, 'bare'), node.put('plain', { value: node.id, context: first.context })])
+      await Promise.all([
+        add(node, 'bare'),
+        node.put('plain', { value: node.id, context: first.context })
+      ])
     await west.deploy('old', { code: objectWith(upgrade) })
     await add(east, 'old')
     await west.put('two', { code: `export default { items: ['a'], ${UNION} }` })
@@ -74,7 +79,10 @@ test('siblings that last are reported with their cause, also after a restart, un
     two: 'CODE_DIFFERS'
   }
   const keys = Object.keys(causes)
-  assert.deepEqual([await notices(west), keys.flatMap(logged), await inspected(west, 'bare')], [[], [], []])
+  assert.deepEqual(
+    [await notices(west), keys.flatMap(logged), await inspected(west, 'bare')],
+    [[], [], []]
+  )
 
   await network.advance('1m')
   // Writes change the versions of an object with code, but not that it is stuck.
@@ -118,7 +126,10 @@ test('siblings that last are reported with their cause, also after a restart, un
 })
 
 test('each way in which a merge fails is reported, until a deploy fixes it', async (t) => {
-  const { network, west, east, cross, logged } = await start(t, { open: true, limits: { stateBytes: 4_096 } })
+  const { network, west, east, cross, logged } = await start(t, {
+    open: true,
+    limits: { stateBytes: 4_096 }
+  })
   const timers = `onTimer() {}, onUpdate({ add }) {
     this.items.push(add)
     for (let at = 0; at < 9; at++) comet.setTimer(add + at, { after: '1d' })
@@ -131,7 +142,8 @@ test('each way in which a merge fails is reported, until a deploy fixes it', asy
     timers: ['TIMER_INVALID', `${UNION}, ${timers}`]
   } as const
   const keys = Object.keys(merges)
-  for (const [key, [, members]] of Object.entries(merges)) await west.put(key, { code: objectWith(members) })
+  for (const [key, [, members]] of Object.entries(merges))
+    await west.put(key, { code: objectWith(members) })
   await cross(...keys)
   assert.deepEqual(await inspected(east, 'clock'), ['merge HANDLER_THREW'])
   // A node with a lowered limit first leaves the merge to the next.
@@ -146,10 +158,12 @@ test('each way in which a merge fails is reported, until a deploy fixes it', asy
   assert.deepEqual(await notices(west), [`merge-failing ${keys.join(' ')}`])
 
   const clearing = `onUpgrade({ items }) { for (let at = 0; at < 9; at++) comet.clearTimer('n0' + at); return { items } }`
-  for (const key of keys) await west.deploy(key, { code: objectWith(`${UNION}, ${clearing}, onTimer() {}`) })
+  for (const key of keys)
+    await west.deploy(key, { code: objectWith(`${UNION}, ${clearing}, onTimer() {}`) })
   await network.advance('2m')
   assert.deepEqual(await notices(west), [])
-  for (const key of keys) assert.deepEqual((await west.get(key)).value, { items: ['n0', 'n2'] }, key)
+  for (const key of keys)
+    assert.deepEqual((await west.get(key)).value, { items: ['n0', 'n2'] }, key)
 })
 
 test('what a merge, a client or an expiry resolves is not reported, or no longer', async (t) => {
@@ -165,7 +179,8 @@ test('what a merge, a client or an expiry resolves is not reported, or no longer
   // Two clients keep crossing, and each replaces what it has read.
   for (let round = 0; round < 12; round++) {
     const { context } = await west.get('plain')
-    for (const node of [west, east]) await node.put('plain', { value: `${node.id} ${round}`, context })
+    for (const node of [west, east])
+      await node.put('plain', { value: `${node.id} ${round}`, context })
     await network.advance('10s')
   }
   assert.equal((await west.get('plain')).siblings?.length, 2)
@@ -212,7 +227,10 @@ test('a timer of an object with too many siblings is reported, until they are re
     await west.put('job', { code })
   })
   await network.advance('12m')
-  assert.deepEqual(await inspected(west, 'job'), ['siblings VALUE_BESIDE_CODE', 'timer SIBLINGS_FULL'])
+  assert.deepEqual(await inspected(west, 'job'), [
+    'siblings VALUE_BESIDE_CODE',
+    'timer SIBLINGS_FULL'
+  ])
   await west.put('job', { value: null, update: true })
   await network.advance('6m')
   assert.deepEqual([await notices(west), await inspected(west, 'job')], [[], []])
@@ -256,7 +274,10 @@ test('only the owner sees the error of a merge if onGet hides the state', async 
   const { network, west, cross } = await start(t, { open: true })
   const asOwner = { owned: true, ownerKey: createOperatorKey().privateKey } satisfies PutOptions
   const quoting = `onMerge() { throw new Error('the secret') }`
-  await west.put('hidden', { code: objectWith(`${quoting}, onGet() {}, onDelete: () => false`), ...asOwner })
+  await west.put('hidden', {
+    code: objectWith(`${quoting}, onGet() {}, onDelete: () => false`),
+    ...asOwner
+  })
   await west.put('public', { code: objectWith(quoting) })
   await cross('hidden', 'public')
   const messageOf = async (key: string, options = {}) =>
@@ -267,5 +288,8 @@ test('only the owner sees the error of a merge if onGet hides the state', async 
     [await inspected(west, 'hidden'), await messageOf('hidden')],
     [['merge HANDLER_THREW'], undefined]
   )
-  assert.doesNotMatch(JSON.stringify(network.nodes.map((node) => node.logs('hidden'))), /the secret/)
+  assert.doesNotMatch(
+    JSON.stringify(network.nodes.map((node) => node.logs('hidden'))),
+    /the secret/
+  )
 })

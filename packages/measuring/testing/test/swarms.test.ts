@@ -7,7 +7,13 @@ import type { Swarm, SwarmOptions, SwarmSocket } from 'halley'
 import { createTestNetwork, type TestNetworkOptions, type TestNode } from '../src/index.ts'
 
 async function start(t: TestContext, options: TestNetworkOptions = {}) {
-  const network = await createTestNetwork({ nodes: 5, open: true, story: false, latencyMs: 20, ...options })
+  const network = await createTestNetwork({
+    nodes: 5,
+    open: true,
+    story: false,
+    latencyMs: 20,
+    ...options
+  })
   t.after(() => network.close())
   /** Joins, and records each socket and how it has closed. */
   const join = async (node: TestNode, options?: SwarmOptions, topic = 'photos') => {
@@ -44,11 +50,15 @@ function isOneSwarm(members: readonly Member[]): boolean {
 }
 
 test('peers that join at once get one socket for each pair, with one initiator', async (t) => {
-  for (const latencyMs of [1, (from: string, to: string) => 3 + 37 * Math.abs(+from[1]! - +to[1]!)]) {
+  for (const latencyMs of [
+    1,
+    (from: string, to: string) => 3 + 37 * Math.abs(+from[1]! - +to[1]!)
+  ]) {
     const { network, join } = await start(t, { latencyMs })
     const swarms = await Promise.all(network.nodes.map((node) => join(node)))
     let initiators = 0
-    for (const swarm of swarms) swarm.on('peer', (_, { isInitiator }) => (initiators += Number(isInitiator)))
+    for (const swarm of swarms)
+      swarm.on('peer', (_, { isInitiator }) => (initiators += Number(isInitiator)))
     await network.advance('2m')
     for (const { id, events } of swarms) {
       const others = swarms.filter((other) => other.id !== id)
@@ -63,7 +73,10 @@ test('peers that join at once get one socket for each pair, with one initiator',
 
 test('a test can await a socket and its bytes, and a late listener gets the sockets that it has missed', async (t) => {
   const { network, ann, ben } = await start(t)
-  const [first, second] = [await ann.topics.join('photos'), await ben.topics.join(Buffer.from('photos'))]
+  const [first, second] = [
+    await ann.topics.join('photos'),
+    await ben.topics.join(Buffer.from('photos'))
+  ]
   const [near] = await once(first, 'peer')
   near.end('hello')
   await network.advance('5s')
@@ -109,7 +122,10 @@ test('two topics of one pair have separate sockets, and leaving one keeps the ot
   await photos.leave()
   music.sockets[0]!.end('a song')
   assert.equal(await text(theirMusic.sockets[0]!), 'a song')
-  await assert.rejects(text(theirPhotos.sockets[0]!), { code: 'ECONNRESET', message: /has left the topic/ })
+  await assert.rejects(text(theirPhotos.sockets[0]!), {
+    code: 'ECONNRESET',
+    message: /has left the topic/
+  })
   await network.advance('1m')
   assert.deepEqual([idsOf(theirPhotos), idsOf(theirMusic)], [[], [ann.id]])
   const again = await join(ann)
@@ -228,7 +244,10 @@ test('a socket outlasts a short partition, and a long one cuts it with an error 
 
   network.partition([ann])
   await network.advance('5m')
-  assert.deepEqual(far.events, [`open ${ann.id}`, `close ${ann.id}: the connection to the peer is lost`])
+  assert.deepEqual(far.events, [
+    `open ${ann.id}`,
+    `close ${ann.id}: the connection to the peer is lost`
+  ])
   assert.equal(far.sockets[0]!.readableEnded, false)
   network.heal()
   await network.until(() => near.peers.size === 1 && far.peers.size === 1, '10s')
@@ -270,10 +289,16 @@ test('fifty peers form one swarm, which heals after a third has crashed and afte
   const crashed = nodes.filter((_, at) => at % 3 === 0)
   for (const node of crashed) node.crash()
   members = members.filter((_, at) => at % 3 !== 0)
-  await network.until(() => isOneSwarm(members) && members.every(({ peers }) => peers.size >= 3), '1m')
+  await network.until(
+    () => isOneSwarm(members) && members.every(({ peers }) => peers.size >= 3),
+    '1m'
+  )
 
   // Each side keeps homes, and fills up with its own peers.
-  const sides = [members.filter((_, at) => at % 2 === 0), members.filter((_, at) => at % 2 === 1)] as const
+  const sides = [
+    members.filter((_, at) => at % 2 === 0),
+    members.filter((_, at) => at % 2 === 1)
+  ] as const
   const isInFirst = ({ id }: TestNode): boolean => sides[0].some((member) => member.id === id)
   network.partition([...nodes.filter(isInFirst), ...network.nodes.slice(0, 2)])
   await network.until(() => sides.every(isOneSwarm), '3m')
@@ -293,14 +318,19 @@ test('wrong options, a second join and a join of a stopped node are refused', as
     { refuse: ['n1'] }
   ]
   for (const options of [...wrong, { dial: false, accept: false }])
-    await assert.rejects(ann.topics.join('photos', options as SwarmOptions), { code: 'REQUEST_INVALID' })
+    await assert.rejects(ann.topics.join('photos', options as SwarmOptions), {
+      code: 'REQUEST_INVALID'
+    })
   await assert.rejects(ann.topics.join(''), { code: 'REQUEST_INVALID' })
   {
     await using _ = await ann.topics.join('photos', { maxPeers: Infinity })
     await assert.rejects(ann.topics.join('photos'), { message: /has joined the topic already/ })
   }
   await ann.topics.join('photos', null as never)
-  await assert.rejects(ann.topics.join('music', { client: false } as SwarmOptions), /"client"; write "dial"/)
+  await assert.rejects(
+    ann.topics.join('music', { client: false } as SwarmOptions),
+    /"client"; write "dial"/
+  )
   await ann.stop()
   await assert.rejects(ann.topics.join('films'), { code: 'STOPPING' })
 })

@@ -15,7 +15,10 @@ const PULSE = `export default {
   onGet () { return local.ticks ?? 0 }
 }`
 
-async function within(nodes: number, story: (network: TestNetwork) => Promise<void>): Promise<void> {
+async function within(
+  nodes: number,
+  story: (network: TestNetwork) => Promise<void>
+): Promise<void> {
   await using network = await createTestNetwork({ nodes })
   await story(network)
 }
@@ -51,7 +54,10 @@ describe('test network: timers of the object', () => {
       await network.advance('30m')
       for (const node of nodes) node.restart()
       await network.advance('1m')
-      const { ticks, missed } = (await nodes[0]!.get('clock')).value as { ticks: number; missed: number }
+      const { ticks, missed } = (await nodes[0]!.get('clock')).value as {
+        ticks: number
+        missed: number
+      }
       assert.deepEqual([ticks, missed], [1, 9])
     }))
 
@@ -88,8 +94,13 @@ describe('test network: timers of the object', () => {
     within(3, async (network) => {
       const node = network.nodes[0]!
       const put = (call: string) =>
-        node.put('k', { code: `export default { onPut () { comet.setTimer('a', ${call}) }, onTimer () {} }` })
-      await assert.rejects(put(`{ every: 10 }`), { code: 'TIMER_INVALID', message: /at least 1000 ms/ })
+        node.put('k', {
+          code: `export default { onPut () { comet.setTimer('a', ${call}) }, onTimer () {} }`
+        })
+      await assert.rejects(put(`{ every: 10 }`), {
+        code: 'TIMER_INVALID',
+        message: /at least 1000 ms/
+      })
       await assert.rejects(put(`{ every: 'often' }`), { code: 'DURATION_INVALID' })
       await assert.rejects(put(`{}`), { code: 'TIMER_INVALID' })
     }))
@@ -116,18 +127,23 @@ describe('test network: timers of replicas', () => {
       const { nodes } = network
       await nodes[0]!.put('pulse', { code: PULSE })
       await network.advance('10m')
-      const ticksAt = () => network.replicas('pulse').map(({ local }) => (local as { ticks: number }).ticks)
+      const ticksAt = () =>
+        network.replicas('pulse').map(({ local }) => (local as { ticks: number }).ticks)
       const before = ticksAt()
       assert.equal(before.length, 3)
-      for (const ticks of before) assert.ok(ticks === 9 || ticks === 10, `${ticks} ticks in ten minutes`)
+      for (const ticks of before)
+        assert.ok(ticks === 9 || ticks === 10, `${ticks} ticks in ten minutes`)
       for (const node of nodes) node.crash()
       for (const node of nodes) node.restart()
       await network.advance('1s')
-      const versions = new Set(network.replicas('pulse').map(({ versions }) => versions[0]?.version))
+      const versions = new Set(
+        network.replicas('pulse').map(({ versions }) => versions[0]?.version)
+      )
       assert.equal(versions.size, 1, 'the object itself stayed as it was')
       await network.advance('5m')
       const gained = ticksAt().map((ticks, at) => ticks - before[at]!)
-      for (const ticks of gained) assert.ok(ticks === 5 || ticks === 6, `${ticks} ticks in five minutes`)
+      for (const ticks of gained)
+        assert.ok(ticks === 5 || ticks === 6, `${ticks} ticks in five minutes`)
     }))
 
   it('cannot change the object', () =>

@@ -4,7 +4,12 @@ import { type TestContext, test } from 'node:test'
 import { sha256, type Value } from '@halley/model'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { NodeTopics, type TopicParts } from 'halley/topics'
-import { createTestNetwork, type TestNetwork, type TestNetworkOptions, type TestNode } from '../src/index.ts'
+import {
+  createTestNetwork,
+  type TestNetwork,
+  type TestNetworkOptions,
+  type TestNode
+} from '../src/index.ts'
 
 /** Programs of all releases must agree on this key, so the bucket's code can never change. */
 const pin = 'f8d405b5bfedc1406abdc7049b4c98deac21dc9d5a80de549b75655d17676e8e'
@@ -49,9 +54,15 @@ async function peerAt(network: TestNetwork, number: number, parts: Partial<Topic
 
 test('an announcement is renewed until a stop, expires after a crash, and leaves no object', async (t) => {
   const { network, ann } = await start(t)
-  const [stopping, crashing] = [await network.join({ visitor: true }), await network.join({ visitor: true })]
+  const [stopping, crashing] = [
+    await network.join({ visitor: true }),
+    await network.join({ visitor: true })
+  ]
   assert.deepEqual(await found(ann), [])
-  await Promise.all([stopping.topics.announce('chat'), crashing.topics.announce(Buffer.from('chat'))])
+  await Promise.all([
+    stopping.topics.announce('chat'),
+    crashing.topics.announce(Buffer.from('chat'))
+  ])
   assert.deepEqual(await found(stopping), [crashing.id])
   crashing.crash()
   // The first renewal fails.
@@ -93,7 +104,9 @@ test('nobody can announce or withdraw another peer, or replay its announcement',
   const code = (await eve.source(ROOT))[0]!.source
   await eve.put(`${ROOT}0`, { code, value: { entries: [entry] } })
   assert.deepEqual((await eve.get<{ entries: [] }>(`${ROOT}0`)).value?.entries, [])
-  await assert.rejects(eve.put(`${ROOT}0`, { value: entry, pin, update: true }), { code: 'REFUSED' })
+  await assert.rejects(eve.put(`${ROOT}0`, { value: entry, pin, update: true }), {
+    code: 'REFUSED'
+  })
 
   await ann.topics.withdraw('chat')
   await eve.topics.announce('chat')
@@ -132,7 +145,10 @@ test('a bucket with other code or forged entries is passed over', async (t) => {
       get: (key, options) => eve.get(key === ROOT ? root : key, options),
       put: (key, options) => eve.put(key === ROOT ? root : key, options)
     }
-    const [peer, topics] = [await peerAt(network, 0, { client }), await peerAt(network, 1, { client })]
+    const [peer, topics] = [
+      await peerAt(network, 0, { client }),
+      await peerAt(network, 1, { client })
+    ]
     await peer.announce('chat')
     assert.equal((await found({ topics })).length, 1)
     await peer.withdraw('chat')
@@ -147,13 +163,23 @@ test('a peer that signs nonsense harms only itself', async (t) => {
     addresses: [`/ip4/192.0.2.1/tcp/1/p2p/${OTHER_ID}`],
     coordinates: { vector: [0, 0, 0], height: -9 }
   }
-  for (const body of ['{', 'null', '{"addresses":["/nowhere"]}', '{"addresses":7}', JSON.stringify(odd)]) {
+  for (const body of [
+    '{',
+    'null',
+    '{"addresses":["/nowhere"]}',
+    '{"addresses":7}',
+    JSON.stringify(odd)
+  ]) {
     const [key, at] = [await keyOf(body), Math.floor(network.time)]
-    const signature = Buffer.from(await key.sign(Buffer.from(`${ROOT} ${at} ${body}`))).toString('hex')
+    const signature = Buffer.from(await key.sign(Buffer.from(`${ROOT} ${at} ${body}`))).toString(
+      'hex'
+    )
     const value = { peer: Buffer.from(key.publicKey.raw).toString('hex'), at, body, signature }
     assert.equal((await eve.put(ROOT, { value, pin, update: true })).value, 'stored')
   }
-  const [peer, ...others] = await (await peerAt(network, 0, { key: await keyOf(ann.id) })).find('chat')
+  const [peer, ...others] = await (await peerAt(network, 0, { key: await keyOf(ann.id) })).find(
+    'chat'
+  )
   assert.deepEqual([others, peer?.estimatedRttMs], [[], undefined])
   assert.equal(String(peer?.multiaddrs), `/ip4/192.0.2.1/tcp/1/p2p/${peer?.id}`)
   await assert.rejects(ann.topics.announce(''), { code: 'REQUEST_INVALID' })
@@ -183,13 +209,21 @@ test('buckets that both sides of a partition have filled with the largest entrie
 
 test('nodes with a wrong clock or another quorum take part, also as homes', async (t) => {
   const { network, ann } = await start(t)
-  for (const options of [{ clockAheadMs: 3_600_000 }, { clockAheadMs: -3_600_000 }, { n: 5, w: 3 }, { n: 1 }])
+  for (const options of [
+    { clockAheadMs: 3_600_000 },
+    { clockAheadMs: -3_600_000 },
+    { n: 5, w: 3 },
+    { n: 1 }
+  ])
     await network.join(options)
   await network.advance('1m')
   for (const [at, node] of [...network.nodes, ...network.nodes].entries()) {
     await node.topics.announce(`topic ${at}`)
     await ann.topics.announce(`topic ${at}`)
-    assert.equal((await node.topics.find(`topic ${at}`, { includeSelf: true })).length, node === ann ? 1 : 2)
+    assert.equal(
+      (await node.topics.find(`topic ${at}`, { includeSelf: true })).length,
+      node === ann ? 1 : 2
+    )
   }
 })
 

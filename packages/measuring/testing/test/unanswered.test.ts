@@ -30,7 +30,13 @@ function nodeOf(simulation: Simulation) {
     time,
     quorum: DEFAULT_QUORUM,
     limits: OBJECT_LIMITS,
-    trust: { isPrivate: true, limitsCopies: false, isOpenNetwork: false, exporters: [], queriers: [] },
+    trust: {
+      isPrivate: true,
+      limitsCopies: false,
+      isOpenNetwork: false,
+      exporters: [],
+      queriers: []
+    },
     logs: new Logs(() => 0),
     evaluate: () => assert.fail('nothing runs here'),
     processOf: () => assert.fail('there is no other node'),
@@ -42,7 +48,10 @@ function nodeOf(simulation: Simulation) {
 
 it('a request that is never answered ends, and says what failed', async () => {
   const simulation = silent()
-  await assert.rejects(nodeOf(simulation).get('k'), /n0 never answered the get of k; n0 failed: Error: a bug/)
+  await assert.rejects(
+    nodeOf(simulation).get('k'),
+    /n0 never answered the get of k; n0 failed: Error: a bug/
+  )
   assert.ok(simulation.now >= 600_000 && simulation.now < 601_000)
 })
 

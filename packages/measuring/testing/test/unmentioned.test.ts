@@ -19,7 +19,12 @@ for (const kind of ['always-writable', 'ordered'])
     await store.put('k', { code: FORMER, value: { name: 'Ann', credits: 500, undeclared: [1] } })
     await store.put('k', { value: {}, update: true })
     await store.deploy('k', { code: RENAMING })
-    assert.deepEqual((await store.get('k')).value, { title: 'Ann', credits: 500, likes: 1, undeclared: [1] })
+    assert.deepEqual((await store.get('k')).value, {
+      title: 'Ann',
+      credits: 500,
+      likes: 1,
+      undeclared: [1]
+    })
   })
 
 test('a write that has missed the deploy keeps its fields too', async () => {

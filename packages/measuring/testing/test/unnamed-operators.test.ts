@@ -7,14 +7,26 @@ import { createTestNetwork, type TestNode } from '../src/index.ts'
 const REFUSAL = { code: 'NOT_A_HOME', message: /--allow-export/ }
 
 const SENDS: ExportedSend[] = Array.from({ length: 12 }, (_, at) => ({
-  ...{ send: `msg_${at}`, kind: 'webhook' as const, from: `order-${at}`, to: 'shop', method: 'POST' },
+  ...{
+    send: `msg_${at}`,
+    kind: 'webhook' as const,
+    from: `order-${at}`,
+    to: 'shop',
+    method: 'POST'
+  },
   ...{ isInstance: false, wantsAnswer: false, allowance: 1, sentAt: 1, attempts: 0, options: {} }
 }))
 
 async function start(t: TestContext, nodes: number) {
   const delivered = new Set<string>()
   const webhooks = { shop: { receive: ({ id }: { id: string }) => void delivered.add(id) } }
-  const network = await createTestNetwork({ nodes, open: true, allowExport: ['n1'], webhooks, story: false })
+  const network = await createTestNetwork({
+    nodes,
+    open: true,
+    allowExport: ['n1'],
+    webhooks,
+    story: false
+  })
   t.after(() => network.close())
   const [unnamed, named, ...others] = network.nodes as [TestNode, TestNode, ...TestNode[]]
   return { network, unnamed, named, others, delivered }

@@ -143,7 +143,9 @@ test('a rollback after a rename fails by name, also in another cluster, until on
   for (const one of [shop, other]) {
     assert.match(await one.rollback(), /removed the field credit/)
     assert.deepEqual(await one.call('show'), { balance: 0 })
-    await one.deploy(`${credit}; onUpgrade(previous) { this.credit = previous.balance; delete this.balance }`)
+    await one.deploy(
+      `${credit}; onUpgrade(previous) { this.credit = previous.balance; delete this.balance }`
+    )
     assert.deepEqual(await one.call('show'), { credit: 0 })
   }
   assert.doesNotMatch(JSON.stringify(await shop.node.ordered.inspect('shop/one')), /balance/)
@@ -164,7 +166,10 @@ test('a member that changes its kind keeps its value, or the upgrade fails by na
   const edits: [members: string, expected: number | RegExp][] = [
     ['#count = 0; read() { return this.#count }', 7],
     ['private _count = 0; get count() { return this._count } read() { return this.count }', 7],
-    ['n = 0; set count(n) { this.n = n } get count() { return this.n } read() { return this.count }', 7],
+    [
+      'n = 0; set count(n) { this.n = n } get count() { return this.n } read() { return this.count }',
+      7
+    ],
     [
       'n = 0; onUpgrade({ count }) { this.n = count } count() { return this.n } read() { return this.count() }',
       7
@@ -227,7 +232,9 @@ test('the rows, timers and webhooks of a constructor happen once, and those of a
 })
 
 test('a constructor that needs a user fails a sweep only if there is a new field', async () => {
-  await using shop = await start('owner = comet.caller.user.toUpperCase(); n = 0; add() { this.n++ }')
+  await using shop = await start(
+    'owner = comet.caller.user.toUpperCase(); n = 0; add() { this.n++ }'
+  )
   await shop.deploy('')
   await shop.node.as('ann').object('shop', 'one').add!()
   assert.equal(await shop.deploy('other() {}'), '')
@@ -235,7 +242,11 @@ test('a constructor that needs a user fails a sweep only if there is a new field
     await shop.deploy('gift = 1'),
     /new field gift has no initial value, because the constructor threw TypeError/
   )
-  assert.deepEqual(await shop.node.as('bob').object('shop', 'one').show!(), { owner: 'ANN', n: 1, gift: 1 })
+  assert.deepEqual(await shop.node.as('bob').object('shop', 'one').show!(), {
+    owner: 'ANN',
+    n: 1,
+    gift: 1
+  })
 })
 
 test('a stored bundle without a trial of its own upgrades in the same way, in both directions', async () => {
@@ -256,7 +267,10 @@ test('a class that is a single object upgrades in the same way', async () => {
   await ordered.get('single', { payload: ['take'] })
   await ordered.deploy('single', { code: await shop.codeOf(`${VOUCHER}; gift = 1`) })
   await shop.network.advance('1m')
-  assert.deepEqual((await ordered.get('single', { payload: ['show'] })).value, { later: [], gift: 1 })
+  assert.deepEqual((await ordered.get('single', { payload: ['show'] })).value, {
+    later: [],
+    gift: 1
+  })
   assert.equal(shop.webhooks.length, 1)
 })
 
@@ -298,7 +312,9 @@ test('the copy for onUpgrade costs a large state no instructions, and does not r
   for (const _ of [1, 2]) await shop.call('add', items)
   assert.match(await shop.deploy(`text = 'x'.repeat(1_000_000); onUpgrade() {}`), /bytes/)
   assert.equal(
-    await shop.deploy('onUpgrade({ items }) { this.items.length = 0; this.items = items.slice(1) }'),
+    await shop.deploy(
+      'onUpgrade({ items }) { this.items.length = 0; this.items = items.slice(1) }'
+    ),
     ''
   )
   assert.equal(await shop.call('size'), 8_999)
@@ -324,14 +340,20 @@ test('onMerge changes `this` without changing the siblings', async () => {
 
 test('an object that a handler returns replaces the state, unless it lacks a field with data', async () => {
   const edits: [members: string, expected: Value | RegExp][] = [
-    ['onUpgrade() { return { migrated: 0 } }', /onUpgrade returned an object without the field balance/],
+    [
+      'onUpgrade() { return { migrated: 0 } }',
+      /onUpgrade returned an object without the field balance/
+    ],
     ['async onUpgrade() { return { migrated: 1 } }', /without the field balance/],
     ['onUpgrade() { return this.balance = 8 }', /onUpgrade returned a number/],
     ['onUpgrade() { return [] }', /onUpgrade returned an array/],
     ['onUpgrade() { return { balance: 1 } }', /without the field note/],
     ['onUpgrade({ cents }) { this.balance = cents }', /left undefined in the field balance/],
     ['#n = 0; onUpgrade({ cents }) { this.#n = cents }', /left undefined in the field #n/],
-    ['n = 0; onUpgrade({ balance }) { delete this.note; return { balance: balance * 2 } }', { balance: 14 }],
+    [
+      'n = 0; onUpgrade({ balance }) { delete this.note; return { balance: balance * 2 } }',
+      { balance: 14 }
+    ],
     ['n = 0; onUpgrade() { return { balance: 3, n: 0 } }', { balance: 3, n: 0 }],
     ['n = 0; onUpgrade({ gone }) { this.note = gone }', { balance: 3, n: 0 }]
   ]
@@ -357,7 +379,10 @@ test('an object that a handler returns replaces the state, unless it lacks a fie
     )
   await put('onPut({ user }) { this.note = user } onUpdate(incoming) { return { ...incoming } }')
   const send = (value: Value) => ordered.put('single', { value, update: true })
-  await assert.rejects(send({ ok: true }), /onUpdate returned an object without the property balance/)
+  await assert.rejects(
+    send({ ok: true }),
+    /onUpdate returned an object without the property balance/
+  )
   await send({ balance: 2 })
   assert.deepEqual((await ordered.get('single', { payload: ['show'] })).value, { balance: 2 })
 })

@@ -28,8 +28,15 @@ it('instructions are reported exactly, and steps rounded up to a power of two of
   })
   const used = async (payload: number) => (await node!.get('loop', { payload })).usage
   const [none, one, many] = [await used(0), await used(1), await used(1_000)]
-  assert.equal(many.instructions - none.instructions, 1_000 * (one.instructions - none.instructions))
+  assert.equal(
+    many.instructions - none.instructions,
+    1_000 * (one.instructions - none.instructions)
+  )
   for (const { steps } of [none, one, many])
     assert.ok(steps >= 1_024 && Number.isInteger(Math.log2(steps)), `${steps}`)
-  assert.deepEqual((await node!.put('plain', { value: 1 })).usage, { instructions: 0, steps: 0, memory: 0 })
+  assert.deepEqual((await node!.put('plain', { value: 1 })).usage, {
+    instructions: 0,
+    steps: 0,
+    memory: 0
+  })
 })

@@ -78,7 +78,9 @@ test('they are kept in fields and rows, in their order, and pass through message
   await network.advance('58s')
   assert.deepEqual(bodies, [])
   await network.advance('5s')
-  assert.deepEqual(bodies, [{ amounts: { ann: 5 }, watchers: ['ann', 'ben'], endsAt: endsAt.toISOString() }])
+  assert.deepEqual(bodies, [
+    { amounts: { ann: 5 }, watchers: ['ann', 'ben'], endsAt: endsAt.toISOString() }
+  ])
   assert.deepEqual((await lot.view()).heard, [new Map([[watchers, new Date(7)]]), new Set([1n])])
 })
 
@@ -93,7 +95,8 @@ test('arguments are copied at once and checked, and ISO text stands for a Date',
   const wrong = { code: 'ARGUMENTS_INVALID' }
   for (const endsAt of ['soon', '2999-02-30', '2999-01-31T12:00', 1e20, {}])
     await assert.rejects(lot.open(endsAt as never), wrong)
-  for (const given of [[1], new Set([1]), new Map()]) await assert.rejects(lot.tag(given as never), wrong)
+  for (const given of [[1], new Set([1]), new Map()])
+    await assert.rejects(lot.tag(given as never), wrong)
   await assert.rejects(lot.tag(tags, new Map() as never), wrong)
 })
 
@@ -108,7 +111,10 @@ test('what cannot be stored fails its call, with the place, and changes nothing'
     subclass: /heard\[0\]\.values\(\)\[0\] is an instance of \w+, which would lose its methods/
   }))
     await assert.rejects(lot.spoil(how), { message })
-  await assert.rejects(lot.open(new Date(Number.NaN)), { code: 'VALUE_INVALID', message: /an invalid Date/ })
+  await assert.rejects(lot.open(new Date(Number.NaN)), {
+    code: 'VALUE_INVALID',
+    message: /an invalid Date/
+  })
   assert.deepEqual(await lot.view(), before)
 })
 

@@ -49,7 +49,11 @@ for (const space of ['always-writable', 'ordered'])
     for (let at = 0; at < 30; at++) {
       const [payload, address] = views[at % 3]!
       // The first watcher of a view is the one whose get the others share.
-      const states = objects.watch('k', { payload, address, ...(at === 0 && { signal: leaving.signal }) })
+      const states = objects.watch('k', {
+        payload,
+        address,
+        ...(at === 0 && { signal: leaving.signal })
+      })
       void (async () => {
         for await (const { value } of states) last[at] = value as unknown[]
       })()
@@ -64,7 +68,8 @@ for (const space of ['always-writable', 'ordered'])
       await objects.put('k', { value: 1, update: true })
       if (n === 2) leaving.abort()
       await network.advance('1s')
-      for (let at = from; at < 30; at++) assert.deepEqual(last[at]?.slice(0, 3), [n, ...views[at % 3]!])
+      for (let at = from; at < 30; at++)
+        assert.deepEqual(last[at]?.slice(0, 3), [n, ...views[at % 3]!])
       assert.equal(draws(from), 3)
     }
   })
@@ -77,7 +82,8 @@ test("a user's watch outlasts the signature with which it began", async () => {
   })
   const seen: unknown[] = []
   const watching = network.nodes.map(async (node) => {
-    for await (const { value, error } of node.as('ann').ordered.watch('k')) seen.push(error?.code ?? value)
+    for await (const { value, error } of node.as('ann').ordered.watch('k'))
+      seen.push(error?.code ?? value)
   })
   await network.advance('6m')
   await objects.put('k', { value: {}, update: true })

@@ -29,14 +29,18 @@ const BODIES: Record<string, string> = {
   stream: undoing("await (await post('void')).text()"),
   before: undoing(FAIL, "bank.release('work').catch(() => {}); await comet.receive('go')"),
   work: "await bank.release('work')",
-  parallel: undoing("await Promise.all(['a', 'b', 'c'].map((path) => pay(path, IS_FIXED ? 'fixed' : '')))"),
+  parallel: undoing(
+    "await Promise.all(['a', 'b', 'c'].map((path) => pay(path, IS_FIXED ? 'fixed' : '')))"
+  ),
   kind: undoing("await (IS_FIXED ? bank.release('a') : pay('void'))"),
   substitute: undoing("await bank.release('a').catch(() => pay('voucher'))"),
   inFlight: undoing("await bank.release('a')", "await pay('charge')"),
   many: undoing('await Promise.all(Array.from({ length: 201 }, (_, at) => bank.release(at)))'),
   pause: undoing(`await pay('void'); if (!IS_FIXED) ${FAIL}; await comet.sleep('1h')`),
   late: `await pay('charge'); if (!IS_FIXED) ${FAIL}; return 'done'`,
-  timeout: undoing("await post('void', '', AbortSignal.timeout(20_000)).then(({ ok }) => ok || null.no)"),
+  timeout: undoing(
+    "await post('void', '', AbortSignal.timeout(20_000)).then(({ ok }) => ok || null.no)"
+  ),
   twice: undoing("await post('void').catch(() => post('void'))"),
   sleeping: undoing("await comet.sleep('1h')"),
   settling: undoing("await comet.sleep('1h')", "await pay('charge'); await comet.receive('go')"),
@@ -51,7 +55,8 @@ const BODIES: Record<string, string> = {
   sequence: `try { await comet.cleanup(() => pay('a')) } finally { await comet.cleanup(() => pay('b')) }`,
   caught: "await comet.cleanup(() => pay('refund')).catch(() => {}); return 'done'",
   handled: "await comet.cleanup(() => pay('refund').catch(() => {})); return 'done'",
-  restarted: "await comet.cleanup(() => pay('refund')).catch(() => {}); return comet.restart('waiting')",
+  restarted:
+    "await comet.cleanup(() => pay('refund')).catch(() => {}); return comet.restart('waiting')",
   relapsed: `await comet.cleanup(() => pay('refund')).catch(() => {}); return comet.restart('late')`,
   released: undoing("await bank.open(); await bank.release('a')", FAIL),
   checked: `if (!(await comet.cleanup(() => post('refund'))).ok) ${FAIL}`,
@@ -77,7 +82,10 @@ type Reply = number | 'reset' | Promise<Response> | Response
 const NEVER = new Promise<Response>(() => {})
 
 /** For each run: the provider's next replies by path, and what it has received. It accepts a request for which it has no reply. */
-const providers = new Map<string, { replies: Record<string, Reply[]>; seen: string[]; keys: Set<unknown> }>()
+const providers = new Map<
+  string,
+  { replies: Record<string, Reply[]>; seen: string[]; keys: Set<unknown> }
+>()
 
 async function serve(request: Request): Promise<Response> {
   const [, id = '', path = ''] = new URL(request.url).pathname.split('/')
@@ -120,7 +128,9 @@ async function started(body: string, replies: Record<string, Reply[]> = {}, work
     return `${state} ${cleanupError?.code ?? 'clean'}`
   }
   const isListed = async () =>
-    (await node.classes.runs(workflow, { state: 'cleanup-failed' })).runs.some((one) => one.id === id)
+    (await node.classes.runs(workflow, { state: 'cleanup-failed' })).runs.some(
+      (one) => one.id === id
+    )
   const bank = node.object<{ open(): void; all(): unknown[] }>('bank', id)
   return { ...provider, id, run, bank, after, isListed, retry: () => run.resume({ retry: true }) }
 }
@@ -174,7 +184,11 @@ test('a retry is refused unless a whole step of the cleanup has failed', async (
 test('a failed run is retried only if it has failed directly on a whole outcome', async () => {
   for (const body of ['early', 'signalled', 'partial', 'dated']) {
     const { retry } = await started(body, { void: [endlessStream()] })
-    await assert.rejects(retry(), { code: 'REPLAY_DIFFERS', message: /did not fail directly/ }, body)
+    await assert.rejects(
+      retry(),
+      { code: 'REPLAY_DIFFERS', message: /did not fail directly/ },
+      body
+    )
   }
 })
 
@@ -183,7 +197,10 @@ test('a resume keeps the time of an entry that began a step, or that came before
   await signalled.run.signal('go', 'in time')
   await network.advance('2m')
   await withFix(() => Promise.all([dated.run.resume(), signalled.run.resume()]))
-  assert.deepEqual([await dated.after(), await signalled.run.result()], ['completed clean', 'in time'])
+  assert.deepEqual(
+    [await dated.after(), await signalled.run.result()],
+    ['completed clean', 'in time']
+  )
 })
 
 test('the journal records that a listener has made no difference to a cancelled run', async () => {
@@ -197,10 +214,15 @@ test('the journal records that a listener has made no difference to a cancelled 
 
 test('fixed code may change the content of the retried steps, but not their kind', async () => {
   const parallel = await cancelled('parallel', { a: [500], c: [500] })
-  await assert.rejects(withFix(parallel.retry), { message: /step 3 was .*\/b, and is now .* other content/ })
+  await assert.rejects(withFix(parallel.retry), {
+    message: /step 3 was .*\/b, and is now .* other content/
+  })
   const { after, retry, seen } = await cancelled('parallel', { a: [500], b: [500], c: [500] })
   await withFix(retry)
-  assert.deepEqual([await after(), seen.slice(3)], ['cancelled clean', ['a fixed', 'b fixed', 'c fixed']])
+  assert.deepEqual(
+    [await after(), seen.slice(3)],
+    ['cancelled clean', ['a fixed', 'b fixed', 'c fixed']]
+  )
 
   const kind = await cancelled('kind', { void: [500] })
   const { version } = await kind.run.status()
@@ -218,7 +240,9 @@ test('a retry repeats a request that was a substitute, and never the work before
   assert.deepEqual([substitute.seen, await substitute.bank.all()], [['voucher', 'voucher'], []])
 
   const charge = Promise.withResolvers<Response>()
-  const { after, retry, seen, bank, run } = await cancelled('inFlight', { charge: [charge.promise] })
+  const { after, retry, seen, bank, run } = await cancelled('inFlight', {
+    charge: [charge.promise]
+  })
   charge.resolve(new Response('', { status: 500 }))
   assert.equal(await after(), 'cancelled METHOD_THREW')
   assert.match(`${(await run.status()).cleanupError?.thrownAt}`, /:5:\d+$/)
@@ -245,7 +269,10 @@ test('a pause that fixed code adds to a cleanup begins at the resume', async () 
   const { after, run } = await cancelled('pause')
   await network.advance('2h')
   const status = await withFix(() => run.resume())
-  assert.deepEqual([status.isCancelling, status.endedAt, status.error], [true, undefined, undefined])
+  assert.deepEqual(
+    [status.isCancelling, status.endedAt, status.error],
+    [true, undefined, undefined]
+  )
   assert.deepEqual([await after('59m'), await after('2m')], ['waiting clean', 'cancelled clean'])
 })
 
@@ -272,7 +299,8 @@ test('a retried step keeps its timeout, and gets a minute if that has run out', 
 test('only a conclusive response settles an earlier attempt that got none', async () => {
   const statuses = [200, 402, 500, 408, 409, 429, 502, 503, 504]
   const runs = []
-  for (const status of statuses) runs.push(await cancelled('twice', { void: [...resets(), status] }))
+  for (const status of statuses)
+    runs.push(await cancelled('twice', { void: [...resets(), status] }))
   await network.advance('5m')
   for (const [at, { after }] of runs.entries())
     assert.equal(
@@ -362,7 +390,11 @@ test('failed cleanups are listed in pages, the latest first', async () => {
     await cancelled('thrown', {}, 'revision2')
   ]
   const first = await node.classes.runs('revision2', { state: 'cleanup-failed', limit: 1 })
-  const second = await node.classes.runs('revision2', { state: 'cleanup-failed', limit: 1, next: first.next })
+  const second = await node.classes.runs('revision2', {
+    state: 'cleanup-failed',
+    limit: 1,
+    next: first.next
+  })
   assert.deepEqual(
     [...first.runs, ...second.runs].map(({ id, state, code, cleanupError }) => [
       id,
@@ -372,7 +404,10 @@ test('failed cleanups are listed in pages, the latest first', async () => {
     ]),
     [newer, older].map(({ id }) => [id, 'cancelled', 'RUN_CANCELLED', 'WORKFLOW_THREW'])
   )
-  await assert.rejects(node.classes.runs('flow', { state: 'other' as 'failed' }), /one of .*cleanup-failed/)
+  await assert.rejects(
+    node.classes.runs('flow', { state: 'other' as 'failed' }),
+    /one of .*cleanup-failed/
+  )
   await assert.rejects(node.classes.countFailedCleanups('absent'), { code: 'CLASS_UNKNOWN' })
 })
 
@@ -389,7 +424,10 @@ test('a failed run is listed until its refund has succeeded', async () => {
     assert.equal(await node.classes.countFailedCleanups('flow'), count + 1)
     await assert.rejects(run.result(), { message: /^(refund 503|no)$/ })
     await retry()
-    assert.deepEqual([await after(), await isListed(), seen], ['failed clean', false, ['refund', 'refund']])
+    assert.deepEqual(
+      [await after(), await isListed(), seen],
+      ['failed clean', false, ['refund', 'refund']]
+    )
   }
 })
 
@@ -413,7 +451,10 @@ test('a cleanup that a limit has cut short is listed, also after the run is canc
   assert.equal(await after(), ABANDONED)
   const fixed = await started('endless')
   await fixed.run.resume()
-  assert.deepEqual([await fixed.after(), await fixed.isListed()], ['failed CLEANUP_ABANDONED', true])
+  assert.deepEqual(
+    [await fixed.after(), await fixed.isListed()],
+    ['failed CLEANUP_ABANDONED', true]
+  )
   await withFix(() => fixed.run.resume())
   assert.equal(await fixed.after(), 'failed clean')
 
@@ -432,7 +473,10 @@ test('a resume does not clear the failure of a cleanup before a restart', async 
 test('the retry of a failed run does not repeat a cleanup that has succeeded', async () => {
   const [refund, released] = [await started('refund'), await started('released')]
   for (const { after, retry } of [refund, released]) {
-    await assert.rejects(retry(), { code: 'REPLAY_DIFFERS', message: /a cleanup that has succeeded/ })
+    await assert.rejects(retry(), {
+      code: 'REPLAY_DIFFERS',
+      message: /a cleanup that has succeeded/
+    })
     assert.equal(await after(), 'failed clean')
   }
   assert.deepEqual([refund.seen, await released.bank.all()], [['refund'], ['a']])
@@ -474,7 +518,8 @@ test('a failed cleanup outlasts the retention, but does not block the id', async
   assert.deepEqual(await withFix(() => replaced.run.start('waiting')), { isNew: false })
   assert.deepEqual(await replaced.run.status(), status)
   await network.advance('25h')
-  const listed = () => Promise.all([resumed, replaced, deleted, completed].map(({ isListed }) => isListed()))
+  const listed = () =>
+    Promise.all([resumed, replaced, deleted, completed].map(({ isListed }) => isListed()))
   assert.deepEqual(await listed(), [true, true, true, true])
   assert.deepEqual(await refunded.run.start('waiting'), { isNew: true })
 

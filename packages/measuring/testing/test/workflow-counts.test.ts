@@ -28,7 +28,11 @@ const EVENTS: Record<string, [before: object | undefined, after: object, counted
     { ...cancelled, cleanupError, endedAt: 6 },
     'runCleanupsFailed runsCancelled'
   ],
-  'that of a failed refund': [{ ...failed, cleanupError }, { ...cancelled, cleanupError }, 'runsCancelled'],
+  'that of a failed refund': [
+    { ...failed, cleanupError },
+    { ...cancelled, cleanupError },
+    'runsCancelled'
+  ],
   'a new run in place of an expired one': [
     { ...failed, cleanupError },
     { ...waiting, startedAt: 9 },

@@ -81,7 +81,11 @@ test('cleanup that fails is shown in the status, the result and the log', async 
       [state, error.code, error.details.cleanupError],
       ['cancelled', 'RUN_CANCELLED', cleanupError?.code]
     )
-    return { message: error.message, cleanupError, logs: JSON.stringify(network.ordered.logs(`flow/${id}`)) }
+    return {
+      message: error.message,
+      cleanupError,
+      logs: JSON.stringify(network.ordered.logs(`flow/${id}`))
+    }
   }
   assert.deepEqual(await cancelled('fine'), {
     message: 'the run was cancelled: enough',
@@ -117,10 +121,15 @@ test('the clock of a run that restarts after each signal is the real one', async
 })
 
 test('a resumed run has the real time, and sleeps as long as it says', async (t) => {
-  const { network, run, deploy } = await startFlow(t, "await log.add('a')\nthrow new Error('a bug')")
+  const { network, run, deploy } = await startFlow(
+    t,
+    "await log.add('a')\nthrow new Error('a bug')"
+  )
   await assert.rejects(run.run(null), { message: 'a bug' })
   await network.advance('3d')
-  await deploy("await log.add('a')\nconst began = Date.now()\nawait comet.sleep('1h')\nreturn began")
+  await deploy(
+    "await log.add('a')\nconst began = Date.now()\nawait comet.sleep('1h')\nreturn began"
+  )
   const resumedAt = network.time
   assert.equal((await run.resume()).state, 'waiting')
   assert.ok(((await run.result()) as number) >= resumedAt)

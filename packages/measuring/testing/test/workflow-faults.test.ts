@@ -48,7 +48,9 @@ for (const [name, fault] of Object.entries(PLANTED))
     const worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(WITH_FAULT)}`), {
       workerData
     })
-    const ended = new Promise((resolve, reject) => worker.once('error', reject).once('exit', resolve))
+    const ended = new Promise((resolve, reject) =>
+      worker.once('error', reject).once('exit', resolve)
+    )
     await assert.rejects(ended, { message: /^killed after \d+ ms/ })
   })
 
@@ -70,7 +72,8 @@ test('runs that were exported at different steps continue after an import, here 
   const expected = await node.workflow('sample', 'undisturbed').run()
   const ids = Array.from({ length: 20 }, (_, at) => `run ${at}`)
   // The ledgers exist in the export, so that the import turns them back too.
-  for (const id of ids) await Promise.all([id, `${id} drawn`].map((of) => node.object('ledger', of).clear!()))
+  for (const id of ids)
+    await Promise.all([id, `${id} drawn`].map((of) => node.object('ledger', of).clear!()))
   for (const id of ids) await node.workflow('sample', id).start()
   const { objects, sends } = await exported(node)
   assert.ok(sends.length > 0)
@@ -96,7 +99,16 @@ test('a saved journal replays with the same digest and the same random numbers',
     return [Math.random(), crypto.randomUUID()]
   }`)
   const began = [{ step: 1, kind: 'call', name: 'ledger/a add', digest: 'Znz13EMx59mvWbBG' }]
-  const start = { index: 0, at: 1, value: [], seed: 'seed', lastStep: 0, bytes: 0, began, ended: [] }
+  const start = {
+    index: 0,
+    at: 1,
+    value: [],
+    seed: 'seed',
+    lastStep: 0,
+    bytes: 0,
+    began,
+    ended: []
+  }
   const [replayed] = await Array.fromAsync(
     replayJournal(sandbox, code, 'sample/a', [{ ...start, type: 'start', isEnd: true }])
   )

@@ -28,7 +28,9 @@ export async function startFlow(
 ) {
   const held = Promise.withResolvers<void>()
   const answer = ({ url }: Request) =>
-    url.endsWith('/held') ? held.promise.then(() => new Response('')) : new Promise<Response>(() => {})
+    url.endsWith('/held')
+      ? held.promise.then(() => new Response(''))
+      : new Promise<Response>(() => {})
   const servers = { 'https://out.test': answer }
   const network = await createTestNetwork({ nodes: 1, n: 1, story: false, servers, ...options })
   t.after(network.close)

@@ -61,7 +61,10 @@ test('steps that nothing awaits are sent however the function ends, and their er
     log.refuse()
     if (input === 'throw') throw new Error('given up')
     if (input === 'restart') return comet.restart('again')`,
-    { servers: { 'https://out.test': ({ url }) => Response.json(paths.push(url.slice(17))) }, cacheLoss: 0 }
+    {
+      servers: { 'https://out.test': ({ url }) => Response.json(paths.push(url.slice(17))) },
+      cacheLoss: 0
+    }
   )
   for (const [id, state, count] of [
     ['return', 'completed', 1],
@@ -71,7 +74,10 @@ test('steps that nothing awaits are sent however the function ends, and their er
     const run = node.workflow('flow', id)
     await run.start(id)
     await network.advance('3s')
-    assert.deepEqual([(await run.status()).state, (await lines(id)).length, paths.at(-1)], [state, count, id])
+    assert.deepEqual(
+      [(await run.status()).state, (await lines(id)).length, paths.at(-1)],
+      [state, count, id]
+    )
     const logs = network.ordered.logs(`flow/${id}`).map(({ text }) => text)
     assert.equal(logs.filter((text) => /nothing has awaited .*deeper/.test(text)).length, 1, id)
     assert.equal(logs.filter((text) => /has failed .* NO: not today/.test(text)).length, 1, id)

@@ -114,7 +114,13 @@ async function cancelRentals(t: TestContext, half: 0 | 1): Promise<void> {
 
   const rentals = Object.keys(STYLES).flatMap((style, at) =>
     Object.keys(MOMENTS).map((moment, index) => {
-      return { style, moment, isOwn: (at + index) % 2 === half, id: `${at}-${moment}`, done: [] as string[] }
+      return {
+        style,
+        moment,
+        isOwn: (at + index) % 2 === half,
+        id: `${at}-${moment}`,
+        done: [] as string[]
+      }
     })
   )
   const slow = Promise.withResolvers<void>()
@@ -148,7 +154,8 @@ async function cancelRentals(t: TestContext, half: 0 | 1): Promise<void> {
   const wrong = []
   for (const [at, { style, moment, isOwn, done }] of rentals.entries()) {
     const { state, endedAt, cleanupError } = await runs[at]!.status()
-    const isRight = done.join(' ') === MOMENTS[moment] && endedAt !== undefined && cleanupError === undefined
+    const isRight =
+      done.join(' ') === MOMENTS[moment] && endedAt !== undefined && cleanupError === undefined
     if (!isRight) wrong.push({ style, moment, isOwn, done: done.join(' '), state, cleanupError })
   }
   assert.deepEqual(wrong, [])

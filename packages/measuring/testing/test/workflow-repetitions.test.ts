@@ -15,7 +15,9 @@ async function startCheckout(t: TestContext, status: number, nodes = 1) {
   const fetch = ({ url, headers }: Request) => {
     if (url.endsWith('voids')) return Response.json(++provider.voids)
     const isFirst = provider.keys.push(headers.get('idempotency-key')) === 1
-    return isFirst ? new Promise<Response>(() => {}) : new Response('wait', { status: provider.status })
+    return isFirst
+      ? new Promise<Response>(() => {})
+      : new Response('wait', { status: provider.status })
   }
   const servers = { 'https://pay.test': { fetch, timeout: '5s' } }
   return { provider, ...(await startFlow(t, CHECKOUT, { servers, nodes, n: nodes })) }

@@ -142,7 +142,13 @@ const REFUSED = ['ARGUMENT_INVALID', 'ARGUMENT_INVALID', 'ARGUMENT_INVALID', 'un
 
 test('formatting gives English, and throws for other locales', async (t) => {
   const { run } = await startFlow(t, LOCALES)
-  assert.deepEqual(await run.run(1), ['1,234,567.891', '3/4/2026, 3:06:07 PM', '1,000', 'Abéz', ...REFUSED])
+  assert.deepEqual(await run.run(1), [
+    '1,234,567.891',
+    '3/4/2026, 3:06:07 PM',
+    '1,000',
+    'Abéz',
+    ...REFUSED
+  ])
 })
 
 test('a run under revision 1 keeps its formats, and may replace a bad progress', async (t) => {

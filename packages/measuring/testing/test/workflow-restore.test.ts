@@ -6,10 +6,12 @@ import { classCode } from '../../../../test/support/class-code.ts'
 import { createTestNetwork } from '../src/index.ts'
 
 const PAGE = readFileSync(new URL('../../../../docs/build/workflows.md', import.meta.url), 'utf8')
-const EXAMPLES = Array.from(PAGE.matchAll(/```ts\n(.*?)```/gs), ([, code]) => code!).filter((code) =>
-  code.includes('pay.example')
+const EXAMPLES = Array.from(PAGE.matchAll(/```ts\n(.*?)```/gs), ([, code]) => code!).filter(
+  (code) => code.includes('pay.example')
 )
-const ORDER = await classCode('export default class Order { total() { return 5 } paid(_) {} remind() {} }')
+const ORDER = await classCode(
+  'export default class Order { total() { return 5 } paid(_) {} remind() {} }'
+)
 
 async function start(t: TestContext, serve: (request: Request) => Response, seed: string) {
   const servers = { 'https://pay.example/v1/': serve }
@@ -37,7 +39,11 @@ for (const [at, source] of EXAMPLES.entries())
     await lost.node.classes.deploy('flow', { code: await classCode(source) })
     await lost.trade('1')
     const objects = []
-    for (let page = await lost.node.ordered.export(); ; page = await lost.node.ordered.export(page.next)) {
+    for (
+      let page = await lost.node.ordered.export();
+      ;
+      page = await lost.node.ordered.export(page.next)
+    ) {
       objects.push(...page.objects)
       if (page.next === undefined) break
     }

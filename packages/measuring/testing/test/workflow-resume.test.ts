@@ -14,11 +14,18 @@ const BANK = await classCode(`export default class Bank {
   all() { return this.released.toSorted().join('') }
 }`)
 
-const undoing = (cleanup: string, work = '') => `const { release } = comet.object('bank', comet.runId)
+const undoing = (
+  cleanup: string,
+  work = ''
+) => `const { release } = comet.object('bank', comet.runId)
   const post = (path) => fetch('https://out.test/' + path, { method: 'POST' })
   try { ${work}; await comet.receive('go') } catch (error) { ${cleanup}; throw error }`
 
-async function startBank(t: TestContext, body: string, options: Parameters<typeof startFlow>[2] = {}) {
+async function startBank(
+  t: TestContext,
+  body: string,
+  options: Parameters<typeof startFlow>[2] = {}
+) {
   const flow = await startFlow(t, body, options)
   await flow.node.classes.deploy('bank', { code: BANK })
   const bank = (id = 'one') => flow.node.object<{ open(): void; all(): string }>('bank', id)
@@ -45,8 +52,12 @@ const STYLES = {
 
 for (const [kind, compile] of Object.entries({ new: classCode, stored: under(RULES.standards) }))
   test(`in ${kind} code, a failed cleanup is listed, counted and resumed, and repeats no success`, async (t) => {
-    const styles = Object.entries(STYLES).map(([name, code]) => `if (input === '${name}') { ${code} }`)
-    const { node, bank, ending, lines } = await startBank(t, undoing(styles.join('\n')), { compile })
+    const styles = Object.entries(STYLES).map(
+      ([name, code]) => `if (input === '${name}') { ${code} }`
+    )
+    const { node, bank, ending, lines } = await startBank(t, undoing(styles.join('\n')), {
+      compile
+    })
     for (const id of Object.keys(STYLES)) {
       const run = node.workflow('flow', id)
       await run.start(id)
@@ -125,7 +136,10 @@ test('a step that has failed in the middle of a cleanup is repeated as the refus
   await run.cancel()
   assert.equal(await ending(), 'cancelled METHOD_THREW')
   await bank().open()
-  await assert.rejects(run.resume({ retry: true }), /catches its error inside the cleanup.*without --retry/)
+  await assert.rejects(
+    run.resume({ retry: true }),
+    /catches its error inside the cleanup.*without --retry/
+  )
   await deploy(body('.catch(() => { isDue = true })'))
   await run.resume()
   assert.deepEqual([await ending(), await lines()], ['cancelled clean a', ['once']])

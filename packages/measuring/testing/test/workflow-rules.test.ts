@@ -24,7 +24,12 @@ const POST = `const post = (path, signal) => fetch('https://out.test/' + path, {
   });`
 
 /** One workflow with several bodies. A run is named after its body. */
-async function startBodies(t: TestContext, bodies: Record<string, string>, compile = classCode, limits = {}) {
+async function startBodies(
+  t: TestContext,
+  bodies: Record<string, string>,
+  compile = classCode,
+  limits = {}
+) {
   const cases = Object.entries(bodies).map(([name, body]) => `if (input === '${name}') { ${body} }`)
   const flow = await startFlow(t, cases.join('\n'), { compile, limits, more: POST })
   const begin = async (name: string) => {
@@ -101,7 +106,10 @@ test('a run ends with its function and its cleanups, and its status says what we
   assert.equal((await cancelled('late')).state, 'running')
   release()
   await network.advance('1m')
-  const [timer, late] = [await (await begin('timer')).status(), await (await begin('late')).status()]
+  const [timer, late] = [
+    await (await begin('timer')).status(),
+    await (await begin('late')).status()
+  ]
   assert.deepEqual(
     [timer.state, timer.cleanupError, timer.refused],
     ['cancelled', undefined, [{ kind: 'call', name: 'log/timer add' }]]
@@ -168,7 +176,10 @@ test('a refund is made after a cancellation, or the status tells', async (t) => 
     ],
     restartInside: [`await undoing(() => comet.restart(input))`, 'cancelled WORKFLOW_THREW'],
     leftTimer: [`await undoing(() => { setTimeout(${refund}, 500) })`, refunded],
-    leftSleep: [`await undoing(() => { comet.sleep(100).then(() => delay(100)).then(${refund}) })`, refunded],
+    leftSleep: [
+      `await undoing(() => { comet.sleep(100).then(() => delay(100)).then(${refund}) })`,
+      refunded
+    ],
     leftTimeout: [
       `await undoing(() => { AbortSignal.timeout(86_400_000); return log.add('refund') })`,
       refunded
@@ -176,15 +187,23 @@ test('a refund is made after a cancellation, or the status tells', async (t) => 
     leftFailure: [`await undoing(() => { log.refuse() })`, told],
     leftInterval: [`await undoing(() => { setInterval(${refund}, 500) })`, told],
     leftAtEnd: [`await undoing(async () => { await delay(100); log.add('refund') })`, told],
-    timerAtEnd: [`await undoing(async () => { await delay(100); setTimeout(${refund}, 500) })`, told]
+    timerAtEnd: [
+      `await undoing(async () => { await delay(100); setTimeout(${refund}, 500) })`,
+      told
+    ]
   }
   const column = (at: 0 | 1) =>
     Object.fromEntries(Object.entries(cases).map(([name, both]) => [name, both[at]]))
   const { outcomes, node } = await startBodies(t, column(0))
   assert.deepEqual(await outcomes(), column(1))
   const statusOf = (name: string) => node.workflow('flow', name).status()
-  assert.match((await statusOf('restartInside')).cleanupError?.message ?? '', /cannot be part of a cleanup/)
-  assert.deepEqual((await statusOf('leftAtEnd')).refused, [{ kind: 'call', name: 'log/leftAtEnd add' }])
+  assert.match(
+    (await statusOf('restartInside')).cleanupError?.message ?? '',
+    /cannot be part of a cleanup/
+  )
+  assert.deepEqual((await statusOf('leftAtEnd')).refused, [
+    { kind: 'call', name: 'log/leftAtEnd add' }
+  ])
 })
 
 test('a run that learns of its cancellation from the signal does not complete', async (t) => {
@@ -295,7 +314,10 @@ for (const rules of Object.values(RULES))
       },
       rules === RULES.declaredCleanup ? classCode : under(rules)
     )
-    assert.deepEqual((await (await begin('kinds')).status()).result, Array(4).fill('true,true,true,false'))
+    assert.deepEqual(
+      (await (await begin('kinds')).status()).result,
+      Array(4).fill('true,true,true,false')
+    )
     assert.deepEqual((await cancelled('stack')).progress, ['b', 'a'])
     const { cleanupError, unanswered } = await cancelled('request')
     assert.deepEqual(

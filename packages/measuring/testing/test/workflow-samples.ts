@@ -46,12 +46,21 @@ export const SAMPLES = {
  * Runs the sample once for each `everyMs` that it takes, and kills the leader of its run then. Returns the number of runs.
  * @throws AssertionError if a result or an effect differs from that of a run without faults
  */
-export async function killAtEveryStep(name: keyof typeof SAMPLES, everyMs: number): Promise<number> {
+export async function killAtEveryStep(
+  name: keyof typeof SAMPLES,
+  everyMs: number
+): Promise<number> {
   /** For each run, the body of each request by its Idempotency-Key. */
   const requests = new Map<string, Map<string | null, string>>()
   const serve = async (request: Request): Promise<Response> => {
-    const [id, body] = [decodeURIComponent(new URL(request.url).pathname.slice(1)), await request.text()]
-    requests.set(id, (requests.get(id) ?? new Map()).set(request.headers.get('idempotency-key'), body))
+    const [id, body] = [
+      decodeURIComponent(new URL(request.url).pathname.slice(1)),
+      await request.text()
+    ]
+    requests.set(
+      id,
+      (requests.get(id) ?? new Map()).set(request.headers.get('idempotency-key'), body)
+    )
     return new Response(body.toUpperCase())
   }
   const servers = { 'https://api.test': serve }
@@ -64,7 +73,9 @@ export async function killAtEveryStep(name: keyof typeof SAMPLES, everyMs: numbe
     const run = node.workflow('sample', id)
     await network.until(async () => (await run.status()).endedAt !== undefined, '2m')
     const { result, error, steps, startedAt, endedAt = 0 } = await run.status()
-    const lines = await Promise.all([id, `${id} child`].map((of) => node.object('ledger', of).all!()))
+    const lines = await Promise.all(
+      [id, `${id} child`].map((of) => node.object('ledger', of).all!())
+    )
     const bodies = [...(requests.get(id)?.values() ?? [])].sort()
     return { seen: { result, error, steps, lines, bodies }, ms: endedAt - startedAt }
   }

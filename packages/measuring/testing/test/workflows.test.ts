@@ -114,7 +114,10 @@ test('a short sleep is short, and a loop of restarts is slow', async (t) => {
   await run.start(0)
   await network.advance('10s')
   const [restarts = 0, slept = 0] = (await run.status<number[]>()).progress ?? []
-  assert.ok(restarts >= 8 && restarts <= 12 && slept >= 20 && slept < 30, `${restarts} restarts, ${slept} ms`)
+  assert.ok(
+    restarts >= 8 && restarts <= 12 && slept >= 20 && slept < 30,
+    `${restarts} restarts, ${slept} ms`
+  )
 })
 
 test('time and chance repeat in every replay, and log lines do not', async (t) => {
@@ -214,7 +217,10 @@ test('a signal that an outage has held up goes before the timeout', async (t) =>
 })
 
 test('a failed run can retry its last step, which the fixed code may change', async (t) => {
-  const { network, run, ledger, deploy } = await start(t, "await ledger.add('a')\nawait ledger.refuse()")
+  const { network, run, ledger, deploy } = await start(
+    t,
+    "await ledger.add('a')\nawait ledger.refuse()"
+  )
   await assert.rejects(run.run(null), { code: 'NO' })
   await deploy(
     "await ledger.add('a')\nconst count = await ledger.add('b')\nawait comet.sleep('1m')\nthrow new Error(count)"
@@ -228,7 +234,8 @@ test('a failed run can retry its last step, which the fixed code may change', as
 })
 
 test('a method that waits is pointed to workflows', async (t) => {
-  const method = (body: string) => classCode(`${IMPORT}export default class A { async m() { ${body} } }`)
+  const method = (body: string) =>
+    classCode(`${IMPORT}export default class A { async m() { ${body} } }`)
   const pointer = { message: /docs\/build\/workflows\.md/ }
   const warningsOf = async (body: string) => warningsIn(await method(body)).join()
   for (const body of [
@@ -308,7 +315,10 @@ test('a run keeps its code through twelve deploys, and a restart takes the lates
     await network.advance('1s')
   }
   const { state, versions, outdated } = await node.classes.status('flow')
-  assert.deepEqual([state, versions[0]?.version, versions[1]?.version, outdated], ['current', 1, 4, 0])
+  assert.deepEqual(
+    [state, versions[0]?.version, versions[1]?.version, outdated],
+    ['current', 1, 4, 0]
+  )
   await Promise.all([run.signal('go', 'first'), run.signal('go', 'second')])
   assert.equal(await run.result(), 13)
   assert.deepEqual(await ledger.all(), ['v1 0', 'v1 first', 'v13 1', 'v13 second'])
@@ -318,12 +328,18 @@ test('a run keeps its code through twelve deploys, and a restart takes the lates
 })
 
 test('a failed run continues with fixed code, but not with code that differs', async (t) => {
-  const { run, ledger, deploy } = await start(t, "await ledger.add('a')\nreturn input.missing.deeper")
+  const { run, ledger, deploy } = await start(
+    t,
+    "await ledger.add('a')\nreturn input.missing.deeper"
+  )
   await assert.rejects(run.run({}), { code: 'WORKFLOW_THREW', message: /^TypeError: .*deeper/ })
   assert.equal((await run.status()).error?.line, 6)
   await run.signal('go', 'kept')
   await deploy("await ledger.add('other')\nawait ledger.add('more')")
-  await assert.rejects(run.resume(), { code: 'REPLAY_DIFFERS', message: /step 1 was call ledger\/a add/ })
+  await assert.rejects(run.resume(), {
+    code: 'REPLAY_DIFFERS',
+    message: /step 1 was call ledger\/a add/
+  })
   assert.equal((await run.status()).version, 1)
   await deploy("await ledger.add('a')\nreturn ledger.add(await comet.receive('go'))")
   assert.equal((await run.resume()).version, 3)
@@ -411,7 +427,8 @@ test('the error of a run says what its author has to change', async (t) => {
     if (input === 'progress') comet.progress(() => 1)
     return input === 'result' ? [0 / 0] : input === 'large' ? 'x'.repeat(2 ** 20) : null`
   )
-  const unlisted = /^Connection error\. \(caused by: .*no destination at https:\/\/unlisted\.test.*\)$/
+  const unlisted =
+    /^Connection error\. \(caused by: .*no destination at https:\/\/unlisted\.test.*\)$/
   for (const [input, message] of Object.entries({
     cause: unlisted,
     detail: unlisted,
@@ -465,7 +482,8 @@ test('cancelling ends the retries of a request, but not the requests that clean 
 
 test('visitors may only do what the workflow allows', async (t) => {
   const { node, run, deploy } = await start(t, "return comet.receive('go')")
-  const visit = (user: string, id: string) => node.as(user).workflow('flow', id, { isVisitor: true })
+  const visit = (user: string, id: string) =>
+    node.as(user).workflow('flow', id, { isVisitor: true })
   const forbidden = { code: 'RUN_FORBIDDEN' }
   await assert.rejects(visit('ann', 'new').start(null), forbidden)
   await node.as('ann').workflow('flow', 'one').start(null)

@@ -1,7 +1,16 @@
 // The names that `comet` has in any kind of code, for the linter. A test compares them with the sandbox's.
 
 export const COMET_MEMBERS: ReadonlySet<string> = new Set([
-  ...['getSystemTime', 'systemTime', 'getNodeID', 'getNodeIP', 'coordinates', 'getASOKey', 'id', 'caller'],
+  ...[
+    'getSystemTime',
+    'systemTime',
+    'getNodeID',
+    'getNodeIP',
+    'coordinates',
+    'getASOKey',
+    'id',
+    'caller'
+  ],
   ...['rows', 'cached', 'dropCached', 'remaining', 'log', 'hash', 'verify'],
   ...['deleteSelf', 'setTimer', 'clearTimer', 'send', 'webhook', 'workflow', 'object', 'queries'],
   ...['get', 'put', 'delete', 'lookup', 'reply', 'replyAll', 'isWaiting', 'answer'],

@@ -37,7 +37,11 @@ export interface Comet {
    * @param publicKey 32 bytes, or a string of them in base64url, as `halley keygen` prints it, or in hex
    * @param signature 64 bytes, or a string of them in base64url or hex
    */
-  verify(publicKey: string | Uint8Array, data: string | Uint8Array, signature: string | Uint8Array): boolean
+  verify(
+    publicKey: string | Uint8Array,
+    data: string | Uint8Array,
+    signature: string | Uint8Array
+  ): boolean
   /** Logs a line of at most 2,048 characters. `halley try` and `halley logs` show it. */
   log(...parts: readonly unknown[]): void
   /** Deletes the object after this event. In `onPut` it fails the event: return `null` there. */
@@ -60,7 +64,11 @@ export interface Comet {
    * With `nodes`, runs `onGet` on this object's copies at those nodes. `key` must be the object's own key.
    * All promises of `comet` reject with an Error that has a `code`.
    */
-  get(key: string, nodes: readonly (string | Neighbor)[], payload?: unknown): Promise<readonly NodeAnswer[]>
+  get(
+    key: string,
+    nodes: readonly (string | Neighbor)[],
+    payload?: unknown
+  ): Promise<readonly NodeAnswer[]>
   /**
    * Without `nodes`, reads another object as a client would, and resolves to undefined if that object does not exist. This requires code
    * that an operator has signed.
@@ -79,7 +87,11 @@ export interface Comet {
    * at the end of the event. Each node keeps its copy for half an hour after the last such call. The homes of the object always keep
    * theirs.
    */
-  put(key: string, data: object, nodes: readonly (string | Neighbor)[]): Promise<readonly NodeTook[]>
+  put(
+    key: string,
+    data: object,
+    nodes: readonly (string | Neighbor)[]
+  ): Promise<readonly NodeTook[]>
   /**
    * Deletes a plain value, or another object whose `onDelete` permits it. Resolves to false if there is none.
    * This requires code that an operator has signed.

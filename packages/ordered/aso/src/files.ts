@@ -6,7 +6,12 @@ import { SourceError } from './errors.ts'
 /** @throws SourceError */
 export async function readSource(path: string): Promise<string> {
   const bytes = await readWhole(path).catch((error: Error) => {
-    throw new SourceError('FILE_UNREADABLE', `cannot read ${path}: ${error.message}`, undefined, error)
+    throw new SourceError(
+      'FILE_UNREADABLE',
+      `cannot read ${path}: ${error.message}`,
+      undefined,
+      error
+    )
   })
   // An installed package may have a NUL in a string.
   const text = packageOf(path) === undefined ? decodeText(bytes) : decodeUtf8(bytes)

@@ -19,7 +19,9 @@ export const comet = new Proxy({} as CometInClass, {
     const { comet: actual } = globalThis as { comet?: object }
     if (actual !== undefined) return Reflect.get(actual, name)
     if (typeof name === 'symbol') return undefined
-    throw new TypeError(`comet.${name} exists only in the sandbox; run the object with halley-dht/testing`)
+    throw new TypeError(
+      `comet.${name} exists only in the sandbox; run the object with halley-dht/testing`
+    )
   }
 })
 

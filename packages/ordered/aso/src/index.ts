@@ -6,7 +6,14 @@ export { SourceError, type SourceErrorCode } from './errors.ts'
 export { comet, http, limits, Refusal } from './global.ts'
 export { type Migration, type Migrations, migrations } from './migrations.ts'
 export type { ActiveObject, Caller, Local, Sibling } from './object.ts'
-export { count, type IndexDeclaration, indexes, type Query, type QueryPage, query } from './queries.ts'
+export {
+  count,
+  type IndexDeclaration,
+  indexes,
+  type Query,
+  type QueryPage,
+  query
+} from './queries.ts'
 export {
   type BroadcastOptions,
   type Connection,

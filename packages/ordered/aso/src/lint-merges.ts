@@ -39,7 +39,9 @@ export function mergeFindings(calls: Calls, merges: boolean): MergeFinding[] {
   // onPut runs before there are two sides.
   const later = methods.filter((name) => name !== 'onPut')
   const clearing = calls.madeBy(later).find(({ path }) => path === 'comet.clearTimer')
-  return clearing === undefined ? findings : [...findings, { message: TIMER_NOT_SET, at: clearing.at }]
+  return clearing === undefined
+    ? findings
+    : [...findings, { message: TIMER_NOT_SET, at: clearing.at }]
 }
 
 const TIMER_NOT_SET =
@@ -53,7 +55,10 @@ function impurity(call: GlobalCall, calls: Calls): MergeFinding | undefined {
   return { message, at: call.at }
 }
 
-function describeImpure({ path, at, operands }: GlobalCall, calls: Calls): [string, string] | undefined {
+function describeImpure(
+  { path, at, operands }: GlobalCall,
+  calls: Calls
+): [string, string] | undefined {
   if (path === 'Date' && operands !== undefined) {
     if (at.type !== 'NewExpression') return ['Date()', CLOCK]
     return operands.length === 0 ? ['new Date()', CLOCK] : undefined
@@ -63,7 +68,9 @@ function describeImpure({ path, at, operands }: GlobalCall, calls: Calls): [stri
     return option ? [`comet.setTimer() with ${option}`, ABSOLUTE] : undefined
   }
   const advice = IMPURE.find(([pattern]) => pattern.test(path))?.[1]
-  return advice ? [`${path.replace('.prototype', '').slice(0, NAME_CHARACTERS)}()`, advice] : undefined
+  return advice
+    ? [`${path.replace('.prototype', '').slice(0, NAME_CHARACTERS)}()`, advice]
+    : undefined
 }
 
 /** The option of a timer that counts from now, which a merge does not know. */
@@ -71,6 +78,7 @@ function relativeOptionIn(options: Node, calls: Calls): string | undefined {
   const keys = calls.keysOf(options)
   if (keys?.has('after')) return '`after`'
   // An unknown object that is spread into the options may have the `at`.
-  const isOpen = options.type === 'ObjectExpression' && options.properties.some((one) => !('key' in one))
+  const isOpen =
+    options.type === 'ObjectExpression' && options.properties.some((one) => !('key' in one))
   return keys?.has('every') && !keys.has('at') && !isOpen ? '`every` but no `at`' : undefined
 }

@@ -65,7 +65,8 @@ export function warningsOf(
     ...(withSiblings ? [unmergedCounter] : []),
     ...(hasIntl(code) ? [] : [localeArguments])
   ]
-  const found = module.scopes.depth > MAX_DEPTH ? [TOO_DEEP] : checks.flatMap((check) => check(module))
+  const found =
+    module.scopes.depth > MAX_DEPTH ? [TOO_DEEP] : checks.flatMap((check) => check(module))
   // Each message is reported once. A Map keeps the last of equal keys, so reversing keeps the first place.
   const first = new Map(found.toReversed().map((finding) => [finding.message, finding]))
   return [...first.values()]
@@ -89,7 +90,8 @@ export function inOwnFiles(
 }
 
 /** Methods of arrays, maps and sets that change them. */
-const MUTATORS = /^(?:push|pop|shift|unshift|splice|sort|reverse|fill|copyWithin|set|add|delete|clear)$/
+const MUTATORS =
+  /^(?:push|pop|shift|unshift|splice|sort|reverse|fill|copyWithin|set|add|delete|clear)$/
 
 function memoized<Result>(compute: (node: Node) => Result): (node: Node) => Result {
   const results = new Map<Node, Result>()
@@ -121,7 +123,9 @@ class ObjectModule {
     const value = this.resolve(this.exported)
     // The object may be wrapped in a call, such as Object.freeze({ … }).
     this.#object = this.resolve((value.type === 'CallExpression' && value.arguments[0]) || value)
-    this.members = membersOf(this.#object.type === 'ObjectExpression' ? this.#object.properties : [])
+    this.members = membersOf(
+      this.#object.type === 'ObjectExpression' ? this.#object.properties : []
+    )
     this.#values = new Set(this.members.values().map((member) => this.resolve(member)))
   }
 
@@ -144,7 +148,10 @@ class ObjectModule {
 
   /** The function that decides what `this` is at the node. */
   receiverOf(node: Node): Node | undefined {
-    return this.scopes.above(node, (one) => isFunction(one) && one.type !== 'ArrowFunctionExpression')
+    return this.scopes.above(
+      node,
+      (one) => isFunction(one) && one.type !== 'ArrowFunctionExpression'
+    )
   }
 
   /** The expression, function or class that a name or a property stands for. Anything else stands for itself. */
@@ -175,8 +182,10 @@ class ObjectModule {
   /** The variable, or `this`, that the expression assigns to or changes a part of. */
   readonly changedBy = memoized((node): Node | undefined => {
     const call = methodCall(node)
-    if (call?.method === 'assign' && nameOf(call.object) === 'Object') return this.#rootOf(call.operands[0])
-    if (call !== undefined) return MUTATORS.test(call.method) ? this.#rootOf(call.object) : undefined
+    if (call?.method === 'assign' && nameOf(call.object) === 'Object')
+      return this.#rootOf(call.operands[0])
+    if (call !== undefined)
+      return MUTATORS.test(call.method) ? this.#rootOf(call.object) : undefined
     const target = targetOf(node)
     return target?.type === 'Identifier' ? target : this.#rootOf(target)
   })
@@ -188,9 +197,13 @@ class ObjectModule {
     if (isMember(part)) return this.#rootOf(part.object, depth + 1)
     const call = methodCall(part)
     if (call !== undefined)
-      return ['get', 'find', 'at'].includes(call.method) ? this.#rootOf(call.object, depth + 1) : undefined
+      return ['get', 'find', 'at'].includes(call.method)
+        ? this.#rootOf(call.object, depth + 1)
+        : undefined
     if (part.type !== 'Identifier') return undefined
-    return (this.functionOfVariable(part) && this.#rootOf(this.initialiserOf(part), depth + 1)) ?? part
+    return (
+      (this.functionOfVariable(part) && this.#rootOf(this.initialiserOf(part), depth + 1)) ?? part
+    )
   }
 }
 
@@ -206,15 +219,21 @@ function programOf(code: string): Node {
 
 function defaultExportIn(node: Node): Node | undefined {
   if (node.type === 'ExportDefaultDeclaration') return node.declaration
-  return node.type === 'ExportSpecifier' && lastNameIn(node.exported) === 'default' ? node.local : undefined
+  return node.type === 'ExportSpecifier' && lastNameIn(node.exported) === 'default'
+    ? node.local
+    : undefined
 }
 
 function membersOf(members: readonly Node[]): Map<string, Node> {
-  return new Map(members.flatMap((member) => ('key' in member ? [[keyOf(member) ?? '', member]] : [])))
+  return new Map(
+    members.flatMap((member) => ('key' in member ? [[keyOf(member) ?? '', member]] : []))
+  )
 }
 
 /** The parts of `object.method(…operands)`. */
-function methodCall(node: Node): { object: Node; method: string; operands: readonly Node[] } | undefined {
+function methodCall(
+  node: Node
+): { object: Node; method: string; operands: readonly Node[] } | undefined {
   if (node.type !== 'CallExpression' && node.type !== 'OptionalCallExpression') return undefined
   if (!isMember(node.callee)) return undefined
   const method = 'computed' in node.callee && node.callee.computed ? '' : propertyOf(node.callee)
@@ -266,7 +285,8 @@ function doubledByUpgrade(module: ObjectModule): Finding[] {
   for (const node of descendantsOf(handler)) {
     const call = methodCall(node)
     if (call?.method === 'forEach') copied.add(oldProperty(call.object))
-    if (call?.method === 'push' || call?.method === 'unshift') additions.set(ownProperty(call.object), node)
+    if (call?.method === 'push' || call?.method === 'unshift')
+      additions.set(ownProperty(call.object), node)
     if (node.type === 'SpreadElement') copied.add(oldProperty(node.argument))
     if (node.type === 'ForOfStatement') copied.add(oldProperty(node.right))
     if (node.type !== 'AssignmentExpression') continue
@@ -323,7 +343,9 @@ function selfForThis(module: ObjectModule): Finding[] {
       return destructuredBy(parent).some((name) => module.members.has(name))
     return ['CallExpression', 'ReturnStatement', 'SpreadElement'].includes(parent.type)
   })
-  return at === undefined ? [] : [{ message: '`self` is not the object in JavaScript: write `this`', at }]
+  return at === undefined
+    ? []
+    : [{ message: '`self` is not the object in JavaScript: write `this`', at }]
 }
 
 /** Finds a handler that expects its object as the first argument, as in Lua. */
@@ -358,7 +380,8 @@ function unknownMembers(module: ObjectModule): Finding[] {
     return isGlobalComet(declaration?.source && !declaration.isPart ? declaration.source : node)
   }
   const takenBy = (node: Node): string[] => {
-    if (node.type === 'VariableDeclarator') return node.init && isComet(node.init) ? destructuredBy(node) : []
+    if (node.type === 'VariableDeclarator')
+      return node.init && isComet(node.init) ? destructuredBy(node) : []
     if (node.type !== 'MemberExpression' || !isComet(node.object)) return []
     return [keyOf({ key: node.property, computed: node.computed }) ?? '']
   }
@@ -372,7 +395,9 @@ function unknownMembers(module: ObjectModule): Finding[] {
   return needed.slice(0, MAX_UNKNOWN_MEMBERS).map(({ name, at }) => {
     const similar = [...COMET_MEMBERS].filter((member) => isNearMiss(name, member))
     const meant = RENAMED_MEMBERS.get(name) ?? nearestName(name, similar)
-    const advice = meant ? `write comet.${meant}` : 'docs/build/objects/host.md lists what comet has'
+    const advice = meant
+      ? `write comet.${meant}`
+      : 'docs/build/objects/host.md lists what comet has'
     return { message: `comet.${name} does not exist: ${advice}`, at }
   })
 }
@@ -422,7 +447,10 @@ function unmergedCounter(module: ObjectModule): Finding[] {
   }
   const at = nodesRunByGet(module).find(
     (node) =>
-      counts(node) && !hasLimit(node) && module.isState(module.changedBy(node)) && isUntyped(targetOf(node))
+      counts(node) &&
+      !hasLimit(node) &&
+      module.isState(module.changedBy(node)) &&
+      isUntyped(targetOf(node))
   )
   return at === undefined ? [] : [{ message: UNMERGED_COUNTER, at, isAboutMerges: true }]
 }

@@ -19,6 +19,8 @@ export interface Migrations<Name extends string> {
  * Declares the migrations of a class. An older instance runs those that it has missed, in order: `static migrations = migrations({ cents: {
  * … } })`.
  */
-export function migrations<Name extends string>(_declared: Record<Name, Migration>): Migrations<Name> {
+export function migrations<Name extends string>(
+  _declared: Record<Name, Migration>
+): Migrations<Name> {
   return { pending: () => [] }
 }

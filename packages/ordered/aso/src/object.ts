@@ -108,7 +108,9 @@ interface Handlers<Own extends object, Payload, Incoming> {
    * `neighbors`, or their ids. It may change only `local`.
    */
   // biome-ignore lint/suspicious/noConfusingVoidType: a handler that returns nothing chooses nobody
-  selectReplicas?(neighbors: readonly Neighbor[]): Awaitable<readonly (string | Neighbor)[] | null | void>
+  selectReplicas?(
+    neighbors: readonly Neighbor[]
+  ): Awaitable<readonly (string | Neighbor)[] | null | void>
   /** Runs on a delete, and permits it only by returning `true`. Without it, only the creator may delete. */
   onDelete?(caller: Caller<Payload>): Awaitable<boolean>
   /**
@@ -128,14 +130,18 @@ type Awaitable<T> = T | Promise<T>
 type Method = (...args: any[]) => unknown
 
 /** The state without functions. */
-type Data<Own extends object> = { [Name in keyof Own as Own[Name] extends Method ? never : Name]: Own[Name] }
+type Data<Own extends object> = {
+  [Name in keyof Own as Own[Name] extends Method ? never : Name]: Own[Name]
+}
 
 /**
  * A type that no object satisfies if a part of the state cannot be stored, such as a RegExp; otherwise `unknown`, which changes nothing. The
  * check also covers optional properties. If the object has the property, the compiler reports the error there.
  */
 type Faults<Own extends object> =
-  Storable<State<Own>> extends Unstorable<unknown> ? Storable<State<Own>> & FaultsByName<State<Own>> : unknown
+  Storable<State<Own>> extends Unstorable<unknown>
+    ? Storable<State<Own>> & FaultsByName<State<Own>>
+    : unknown
 
 type FaultsByName<Own> = {
   [Name in keyof Own as Storable<Own[Name]> extends Unstorable<unknown> ? Name : never]: Storable<

@@ -94,15 +94,27 @@ type Fields<State, Index extends IndexDeclaration> = {
     : OrNull<At<State, Path>>
 }
 
-type Carried<Index> = Index extends { readonly with: readonly (infer Path extends string)[] } ? Path : never
+type Carried<Index> = Index extends { readonly with: readonly (infer Path extends string)[] }
+  ? Path
+  : never
 
 /** The type of `where`. A field of the key may have a value only if all fields before it have one, and no field may follow one with bounds. */
-type Where<State, Key> = Key extends readonly [infer First extends string, ...infer Rest extends string[]]
+type Where<State, Key> = Key extends readonly [
+  infer First extends string,
+  ...infer Rest extends string[]
+]
   ?
-      | ({ readonly [_ in First]?: Bounds<NonNullable<KeyPart<State, First>>> & { readonly in?: never } } & {
+      | ({
+          readonly [_ in First]?: Bounds<NonNullable<KeyPart<State, First>>> & {
+            readonly in?: never
+          }
+        } & {
           readonly [_ in Rest[number]]?: never
         })
-      | ({ readonly [_ in First]: KeyPart<State, First> | OneOf<KeyPart<State, First>> } & Where<State, Rest>)
+      | ({ readonly [_ in First]: KeyPart<State, First> | OneOf<KeyPart<State, First>> } & Where<
+          State,
+          Rest
+        >)
   : unknown
 
 type Filter<State, Index extends IndexDeclaration> = {
@@ -114,7 +126,8 @@ type Filter<State, Index extends IndexDeclaration> = {
   readonly or?: readonly Filter<State, Index>[]
 }
 
-type Condition<T> = T | (Bounds<NonNullable<T>> & Partial<OneOf<T>> & { readonly not?: Condition<T> })
+type Condition<T> =
+  T | (Bounds<NonNullable<T>> & Partial<OneOf<T>> & { readonly not?: Condition<T> })
 
 type OneOf<T> = { readonly in: readonly T[] }
 

@@ -3,7 +3,9 @@
 
 /** The public methods of the class `T`. Each returns a promise, and can be watched. */
 export type Remote<T> = {
-  readonly [Name in keyof T as T[Name] extends Method ? Exclude<Name, Hidden> : never]: RemoteMethod<T[Name]>
+  readonly [Name in keyof T as T[Name] extends Method
+    ? Exclude<Name, Hidden>
+    : never]: RemoteMethod<T[Name]>
 }
 
 /** The query functions of a class, from `typeof` that class: its public `static async` methods. */

@@ -26,7 +26,10 @@ export async function readObject(file: string | URL, options: ReadOptions = {}):
   const path = file instanceof URL ? fileURLToPath(file) : file
   const text = options.text ?? (await readSource(path))
   // The parser and the bundler are imported on demand, so that a node never loads them.
-  if (MAY_NEED_BUNDLING.test(text) && (await import('./bundle/needs-bundling.ts')).needsBundling(text, path))
+  if (
+    MAY_NEED_BUNDLING.test(text) &&
+    (await import('./bundle/needs-bundling.ts')).needsBundling(text, path)
+  )
     return (await import('./bundle/bundle.ts')).bundle(path, text, options.onImport)
   return scriptOf(text, path)
 }

@@ -69,7 +69,8 @@ type Path<T, Steps extends readonly 0[] = []> = [T] extends [Plain<T>]
           ? `[]${Path<Item, [...Steps, 0]>}`
           : T extends Special
             ? ''
-            : { [Name in keyof T & string]-?: `.${Name}${Path<T[Name], [...Steps, 0]>}` }[keyof T & string]
+            : { [Name in keyof T & string]-?: `.${Name}${Path<T[Name], [...Steps, 0]>}` }[keyof T &
+                string]
 
 type Scalar = null | undefined | boolean | number | bigint | string | Uint8Array | Date
 

@@ -8,8 +8,10 @@ import { bundled, failed, run, succeeded, write } from './support.ts'
 
 const PACKAGES = {
   'node_modules/old/package.json': '{}',
-  'node_modules/old/index.js': "exports.twice = (n) => 2 * n\nexports.fail = () => { throw new Error('no') }",
-  'node_modules/both/package.json': '{ "exports": { "browser": "./web.js", "default": "./node.js" } }',
+  'node_modules/old/index.js':
+    "exports.twice = (n) => 2 * n\nexports.fail = () => { throw new Error('no') }",
+  'node_modules/both/package.json':
+    '{ "exports": { "browser": "./web.js", "default": "./node.js" } }',
   'node_modules/both/web.js': "export default 'web'",
   'node_modules/both/node.js': "export { sep as default } from 'node:path'",
   'node_modules/disk/index.js': "\nrequire('fs')"
@@ -22,7 +24,12 @@ export default { onGet() { return [gross(2121), both, rates] } }`
 const PRICES = "import { twice } from 'old'\nexport const gross = (net: number) => twice(net)"
 
 it('bundles files, JSON, and packages as for a browser', async (t) => {
-  const code = await bundled(t, { 'shop.js': SHOP, 'prices.ts': PRICES, 'rates.json': '[7]', ...PACKAGES })
+  const code = await bundled(t, {
+    'shop.js': SHOP,
+    'prices.ts': PRICES,
+    'rates.json': '[7]',
+    ...PACKAGES
+  })
   assert.deepEqual(succeeded(await run(code, {})).reply, [4242, 'web', [7]])
   assert.deepEqual([isBundle(code), classNameOf(code)], [true, undefined])
 })
@@ -57,7 +64,10 @@ it('leaves a single file as it is', async (t) => {
 
 it('refuses what cannot be bundled, and says who imports it', async (t) => {
   const refusals = [
-    ["import 'node:fs'", /^a\.js:1:8: this file imports "node:fs", but objects cannot use Node's modules/],
+    [
+      "import 'node:fs'",
+      /^a\.js:1:8: this file imports "node:fs", but objects cannot use Node's modules/
+    ],
     ["import 'disk'", /disk\/index\.js:2:9: the package disk imports "fs", but objects cannot/],
     ["import 'absent'", /"absent", which is not installed/],
     ["import './absent.js'", /"\.\/absent\.js", which does not exist/],
@@ -92,7 +102,9 @@ it('names the imported files, also if one is broken', async (t) => {
     ...PACKAGES
   })
   const imported: string[] = []
-  await assert.rejects(readObject(main, { onImport: (path) => imported.push(path) }), { file: 'lib/b.js' })
+  await assert.rejects(readObject(main, { onImport: (path) => imported.push(path) }), {
+    file: 'lib/b.js'
+  })
   assert.deepEqual(imported, [join(folder, 'lib/b.js')])
 })
 
@@ -115,11 +127,17 @@ it("errors, stacks and logs name the author's file and line", async (t) => {
   assert.deepEqual([file, line], ['lib/check.ts', 3])
   assert.match(message, /^onGet threw Error: no, at lib\/check\.ts:3:\d+$/)
   assert.match(stack ?? '', /\(old\)\n.*check \(lib\/check\.ts:3:\d+\)\n.*onGet \(a\.ts:3:\d+\)/)
-  assert.match(failed(await run(code, { type: 'timer' })).message, /instructions, near lib\/check\.ts:5:\d+$/)
+  assert.match(
+    failed(await run(code, { type: 'timer' })).message,
+    /instructions, near lib\/check\.ts:5:\d+$/
+  )
   assert.match(JSON.stringify(succeeded(await run(code, { type: 'delete' })).actions), /a\.ts:5:/)
   const early = await bundled(t, {
     'a.js': "import './b.js'\nexport default {}",
     'b.js': '\n\nMath.random()'
   })
-  assert.match(failed(await run(early, {})).message, /module loads; use it in a handler, at b\.js:3:\d+$/)
+  assert.match(
+    failed(await run(early, {})).message,
+    /module loads; use it in a handler, at b\.js:3:\d+$/
+  )
 })

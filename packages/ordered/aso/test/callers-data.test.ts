@@ -35,7 +35,8 @@ for (const file of ['user.js', 'user.ts'])
     const shown = { name: 'Ann' }
     const views = [shown, [['name', 'Ann']], ['name'], '{"name":"Ann"}', shown, shown, shown]
     assert.deepEqual(await user.call('views'), views)
-    for (const name of ['#role', '#promote']) assert.equal(await user.call('read', name), 'undefined')
+    for (const name of ['#role', '#promote'])
+      assert.equal(await user.call('read', name), 'undefined')
     assert.deepEqual(await user.call('rename', 'Bo'), { user: { name: 'Bo' } })
     assert.deepEqual(
       Object.entries(user.state as object),
@@ -72,15 +73,21 @@ test('data cannot set a private field, a method or the prototype', async (t) => 
     'constructor',
     '__proto__'
   ]) {
-    const { message } = failed(await user.attempt('edit', Object.fromEntries([[name, { is: 'admin' }]])))
+    const { message } = failed(
+      await user.attempt('edit', Object.fromEntries([[name, { is: 'admin' }]]))
+    )
     assert.ok(message.includes(name), message)
   }
 })
 
 test('a class without private fields hides and refuses their names too', async (t) => {
-  const source = 'export default class { edit(changes) { return { ...Object.assign(this, changes) } } }'
+  const source =
+    'export default class { edit(changes) { return { ...Object.assign(this, changes) } } }'
   const plain = await instanceOf(await bundled(t, { 'plain.js': source }))
-  assert.match(failed(await plain.attempt('edit', { '#role': 1 })).message, /"#role" cannot be stored/)
+  assert.match(
+    failed(await plain.attempt('edit', { '#role': 1 })).message,
+    /"#role" cannot be stored/
+  )
   plain.state = { '#old': 1 }
   assert.deepEqual(await plain.call('edit', { tags: { '#a': 1 } }), { tags: { '#a': 1 } })
   assert.deepEqual(plain.state, { '#old': 1, tags: { '#a': 1 } })
@@ -147,8 +154,15 @@ test('an argument with a property that its type lacks is refused, by that name',
     ['Partial<this>', { title: 'a' }],
     ['Tree', { children: [{ children: [] }] }, { children: [{ children: [], extra: 1 }] }]
   ]
-  const open = ['Record<string, number>', '{ [key: string]: number }', 'Partial<Named> & Unknown', 'object']
-  const methods = [...cases.map(([type]) => type), ...open].map((type, at) => `m${at}(value: ${type}) {}`)
+  const open = [
+    'Record<string, number>',
+    '{ [key: string]: number }',
+    'Partial<Named> & Unknown',
+    'object'
+  ]
+  const methods = [...cases.map(([type]) => type), ...open].map(
+    (type, at) => `m${at}(value: ${type}) {}`
+  )
   const code = await bundled(t, {
     'typed.ts': `import type { Named } from './named.ts'
       interface Aged extends Named { age: number }
@@ -158,7 +172,10 @@ test('an argument with a property that its type lacks is refused, by that name',
     'named.ts': 'export interface Named { name: string }'
   })
   const typed = await instanceOf(code)
-  for (const [at, [type, fitting, wrong = { ...(fitting as object), extra: 1 }]] of cases.entries()) {
+  for (const [
+    at,
+    [type, fitting, wrong = { ...(fitting as object), extra: 1 }]
+  ] of cases.entries()) {
     await typed.call(`m${at}`, fitting)
     const error = failed(await typed.attempt(`m${at}`, wrong))
     assert.match(error.message, /ARGUMENTS_INVALID.*the property "extra"/, type)

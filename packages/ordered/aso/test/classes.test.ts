@@ -53,7 +53,10 @@ it('a class keeps its fields, private ones too, and describes itself', async (t)
     ]
   })
   const { thrown, thrownMessage, file, line } = failed(await seats.attempt('book', 12))
-  assert.deepEqual([thrown, thrownMessage, file, line], ['TAKEN', 'seat is taken', 'my séats.ts', 8])
+  assert.deepEqual(
+    [thrown, thrownMessage, file, line],
+    ['TAKEN', 'seat is taken', 'my séats.ts', 8]
+  )
 })
 
 it('only public methods can be called, and the state is neither shown nor replaced', async (t) => {
@@ -64,8 +67,13 @@ it('only public methods can be called, and the state is neither shown nor replac
   for (const name of [...names.split(' '), ['book'], null])
     assert.equal(failed(await seats.attempt(name)).thrown, 'METHOD_UNKNOWN', String(name))
   assert.equal(failed(await run(code, {}, seats.state)).thrown, 'METHOD_UNKNOWN')
-  const { decision, handlers } = succeeded(await run(code, { type: 'update', incoming: {} }, seats.state))
-  assert.deepEqual([decision, handlers], ['refuse', ['onPut', 'onUpdate', 'onUpgrade', 'onGet', 'onTimer']])
+  const { decision, handlers } = succeeded(
+    await run(code, { type: 'update', incoming: {} }, seats.state)
+  )
+  assert.deepEqual(
+    [decision, handlers],
+    ['refuse', ['onPut', 'onUpdate', 'onUpgrade', 'onGet', 'onTimer']]
+  )
 })
 
 it("the methods of a package's base class are not public, and other classes keep their private fields", async (t) => {
@@ -92,8 +100,16 @@ it('a method that takes messages in a base class stays so', async (t) => {
   ] as const) {
     const main = `import { Account } from './${file}'\nexport default class extends Account { ${members} }`
     const code = await bundled(t, { 'a.js': main, [file]: base })
-    assert.equal(failed(await (await instanceOf(code)).attempt('deposit', 1)).thrown, 'METHOD_UNKNOWN')
-    const payload = (from: string) => ({ from: `${from}/a`, class: from, method: 'deposit', args: [5] })
+    assert.equal(
+      failed(await (await instanceOf(code)).attempt('deposit', 1)).thrown,
+      'METHOD_UNKNOWN'
+    )
+    const payload = (from: string) => ({
+      from: `${from}/a`,
+      class: from,
+      method: 'deposit',
+      args: [5]
+    })
     const send = (from: string) => run(code, { type: 'message', incoming: payload(from) }, { n: 0 })
     assert.deepEqual(succeeded(await send('bank')).state, { n: 5 })
     assert.equal(failed(await send('state')).thrown, 'SENDER_REFUSED')
@@ -101,7 +117,8 @@ it('a method that takes messages in a base class stays so', async (t) => {
 })
 
 it('a method that returns this does not reveal private fields', async (t) => {
-  const text = 'export default class { #pin = 1; n = 2; now() { return this } async later() { return this } }'
+  const text =
+    'export default class { #pin = 1; n = 2; now() { return this } async later() { return this } }'
   const instance = await instanceOf(await bundled(t, { 'a.js': text }))
   assert.deepEqual([await instance.call('now'), await instance.call('later')], [{ n: 2 }, { n: 2 }])
 })
@@ -128,14 +145,21 @@ it('an upgrade adds new fields, keeps the old values, and runs the handler of th
     b: 2,
     sum: 12
   })
-  assert.equal(succeeded(await run(code, { type: 'put', caller: { id: 'bob' } })).decision, 'refuse')
+  assert.equal(
+    succeeded(await run(code, { type: 'put', caller: { id: 'bob' } })).decision,
+    'refuse'
+  )
 })
 
 it('a class is ordered unless it merges or says otherwise, and gets no onMerge that it has not written', async (t) => {
   const siblings = [2, 3, 1].map((n) => ({ state: { n }, version: `v${n}`, writtenAt: n }))
   const mergeOf = async (member: string) => {
     const code = await bundled(t, { 'a.js': `export default class A { ${member} }` })
-    assert.deepEqual(await (await instanceOf(code)).call(), { name: 'A', ordered: false, methods: [] })
+    assert.deepEqual(await (await instanceOf(code)).call(), {
+      name: 'A',
+      ordered: false,
+      methods: []
+    })
     return succeeded(await run(code, { type: 'merge', siblings }))
   }
   assert.deepEqual((await mergeOf('onMerge(all) { return all[0].state }')).state, { n: 2 })
@@ -188,9 +212,15 @@ it('a field whose type cannot be stored gets a warning', async (t) => {
       '{ all: Record<string, Euro> = {} }\nclass Euro extends Money {}\nclass Money { #cents = 0 }',
       /an instance of Money/
     ],
-    ['{ #done: Done | undefined }\ntype Done = () => void', /the field #done is declared to hold a function/]
+    [
+      '{ #done: Done | undefined }\ntype Done = () => void',
+      /the field #done is declared to hold a function/
+    ]
   ] as const)
-    assert.match(warningsOf(await bundled(t, { 'a.ts': `export default class A ${rest}` })), message)
+    assert.match(
+      warningsOf(await bundled(t, { 'a.ts': `export default class A ${rest}` })),
+      message
+    )
 })
 
 it('what cannot be stored is refused', async (t) => {
@@ -204,8 +234,14 @@ it('what cannot be stored is refused', async (t) => {
     ['{ lowest = Infinity }', /the field lowest holds Infinity, .* use null/],
     ['{ range = { ends: [0, -Infinity as number] } }', /the field range holds -Infinity/],
     ['{ #at = new Date(NaN) }', /the field #at holds an invalid Date/],
-    ['{ all = new Map([[1, ID]]) }\nconst ID = new RegExp("a")', /field all holds an instance of RegExp/],
-    ['{ constructor() { this.n = 0; this.mean = Number.NaN } }', /the field mean holds Number\.NaN/],
+    [
+      '{ all = new Map([[1, ID]]) }\nconst ID = new RegExp("a")',
+      /field all holds an instance of RegExp/
+    ],
+    [
+      '{ constructor() { this.n = 0; this.mean = Number.NaN } }',
+      /the field mean holds Number\.NaN/
+    ],
     ['{ accessor n = 1 }', /remove `accessor`/],
     ['{ [Symbol.iterator] = 1 }', /computed name/],
     ['extends B { #n = 1 }\nclass B { #n = 2 }', /also declares #n/],
@@ -220,7 +256,10 @@ it('what cannot be stored is refused', async (t) => {
   for (const value of ['new (class {})()', '() => 1', '[new WeakMap()]', '/a/']) {
     const source = `export default class { constructor() { this.x = [${value}][0] } }`
     const { message } = failed(await run(await bundled(t, { 'a.js': source }), { type: 'put' }))
-    assert.match(message, value === '/a/' ? /field x holds an instance of RegExp/ : /field x|state\.x/)
+    assert.match(
+      message,
+      value === '/a/' ? /field x holds an instance of RegExp/ : /field x|state\.x/
+    )
   }
 })
 
@@ -239,12 +278,15 @@ it('a namespace that is declared with the keyword `module` is refused, with what
   const prices = 'module Prices { export const seat = 12 }\n'
   const own = `${prices}export default class A { price() { return Prices.seat } }`
   await assert.rejects(bundled(t, { 'a.ts': own }), { message: /a\.ts.*Use `namespace/ })
-  const instance = await instanceOf(await bundled(t, { 'a.ts': own.replace('module', 'namespace') }))
+  const instance = await instanceOf(
+    await bundled(t, { 'a.ts': own.replace('module', 'namespace') })
+  )
   assert.equal(await instance.call('price'), 12)
 
   // Otherwise the argument would go unchecked.
   const files = {
-    'a.ts': "import type { Seat } from './types.ts'\nexport default class A { book(seat: Seat) {} }",
+    'a.ts':
+      "import type { Seat } from './types.ts'\nexport default class A { book(seat: Seat) {} }",
     'types.ts': `${prices}export type Seat = number`
   }
   await assert.rejects(bundled(t, files), { message: /types\.ts.*Use `namespace/ })
@@ -289,7 +331,11 @@ const PARAMETERS: readonly (readonly [declared: string, right: Value[][], wrong:
     [[{ x: 1 }], [{ x: 1, y: true }]],
     [[{}], [null], [[]], [{ x: 1, y: 1 }]]
   ],
-  ['a: Tree', [[{ name: 'a', children: [{ name: 'b' }] }]], [[{}], [{ name: 'a', children: [{}] }]]],
+  [
+    'a: Tree',
+    [[{ name: 'a', children: [{ name: 'b' }] }]],
+    [[{}], [{ name: 'a', children: [{}] }]]
+  ],
   ['a: Record<string, number[]>', [[{ x: [1] }]], [[{ x: ['1'] }], [[]]]],
   ['a: [string, number?]', [[['x']], [['x', 1]]], [[[]], [['x', 1, 2]]]],
   [
@@ -331,9 +377,13 @@ const PARAMETERS: readonly (readonly [declared: string, right: Value[][], wrong:
 
 it('arguments are checked against the declared parameters', async (t) => {
   const methods = PARAMETERS.map(([declared], index) => `m${index}(${declared}) {}`).join('\n')
-  const others = 'same<T>(a: T) { return a }\nnulls(a?: string, b?: string | null) { return [typeof a, b] }'
+  const others =
+    'same<T>(a: T) { return a }\nnulls(a?: string, b?: string | null) { return [typeof a, b] }'
   const instance = await instanceOf(
-    await bundled(t, { 'a.ts': `${TYPES}\nexport default class { ${methods}\n${others} }`, ...IMPORTED })
+    await bundled(t, {
+      'a.ts': `${TYPES}\nexport default class { ${methods}\n${others} }`,
+      ...IMPORTED
+    })
   )
   for (const [index, [declared, right, wrong]] of PARAMETERS.entries()) {
     for (const args of right) await instance.call(`m${index}`, ...args)
@@ -349,5 +399,8 @@ it('arguments are checked against the declared parameters', async (t) => {
   assert.equal(await instance.call('same', 'x'), 'x')
   assert.deepEqual(await instance.call('nulls', null, null), ['undefined', null])
   const { thrownMessage } = failed(await instance.attempt('m0', '1'))
-  assert.equal(thrownMessage, 'm0(a: number, b?: string) was called with a wrong value for a: number')
+  assert.equal(
+    thrownMessage,
+    'm0(a: number, b?: string) was called with a wrong value for a: number'
+  )
 })

@@ -101,7 +101,10 @@ it('a package that only salts a hash may draw a number while it starts', async (
       [`node_modules/${name}/index.js`]: 'export const draw = () => Math.random(), salt = draw()'
     })
   assert.deepEqual(succeeded(await run(await codeWith('immutable'), {})).reply, [true, true])
-  assert.match(failed(await run(await codeWith('ids'), {})).message, /Math\.random.*in the package ids/)
+  assert.match(
+    failed(await run(await codeWith('ids'), {})).message,
+    /Math\.random.*in the package ids/
+  )
 })
 
 it('a refusal names the package that the author has imported', async (t) => {

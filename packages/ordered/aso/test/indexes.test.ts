@@ -87,7 +87,10 @@ const REFUSED: readonly (readonly [members: string, says: RegExp])[] = [
   [keyed("'scroe'"), /names scroe, which is not a stored field; the class has score, /],
   [`get double() { return 2 } ${keyed("'double'")}`, /names double, which is not a stored field/],
   [keyed("'home.town'"), /names home.town, but home has no property town/],
-  [`work = { city: '' }; ${keyed("'work.town'")}`, /names work.town, but work has no property town/],
+  [
+    `work = { city: '' }; ${keyed("'work.town'")}`,
+    /names work.town, but work has no property town/
+  ],
   [
     "state: 'open' | 'done' = 'open'; static indexes = indexes({ best: { key: ['score'], where: { state: 'opne' } } })",
     /compares state with "opne"/
@@ -104,16 +107,25 @@ const REFUSED: readonly (readonly [members: string, says: RegExp])[] = [
   ["static indexes = indexes({ best: { key: ['score'], where: 'opne' } })", /names opne/],
   ["static indexes = indexes({ best: { key: ['score'], where: { score: '1' } } })", /cannot hold/],
   ["static indexes = indexes({ best: { key: ['score'], sparse: true } })", /has "sparse"/],
-  ["static indexes = indexes({ best: { key: ['score'], unique: 'yes' } })", /only true or false in "unique"/],
+  [
+    "static indexes = indexes({ best: { key: ['score'], unique: 'yes' } })",
+    /only true or false in "unique"/
+  ],
   ["static other = indexes({ best: { key: ['score'] } })", /indexes\(\) has no effect here/],
   [`${BEST} onMerge() {}`, /only an ordered class can have indexes/],
   [`${BEST} static ordered = false`, /only an ordered class can have indexes/],
-  [`${BEST} static async top() { return query(this, 'bset') }`, /no index bset; the class has best/],
+  [
+    `${BEST} static async top() { return query(this, 'bset') }`,
+    /no index bset; the class has best/
+  ],
   [
     `${BEST} static async top() { return count(A, 'best', { where: { tags: 'a' } }) }`,
     /tags is not in the key/
   ],
-  [`${BEST} static top() { return query(A, 'best') }`, /is a "static async" method; write top as one/],
+  [
+    `${BEST} static top() { return query(A, 'best') }`,
+    /is a "static async" method; write top as one/
+  ],
   [`${BEST} async rank() { return count(A, 'best') }`, /a method cannot count.*"static async"/]
 ]
 
@@ -136,6 +148,9 @@ it('fails a method that queries through a helper, and lets no call reach a query
     rank() { return A.top() }
   }`
   const instance = await instanceOf(await bundled(t, { 'a.ts': text }))
-  assert.match(failed(await instance.attempt('rank')).message, /works only in a query function.*static async/)
+  assert.match(
+    failed(await instance.attempt('rank')).message,
+    /works only in a query function.*static async/
+  )
   assert.match(failed(await instance.attempt('top')).message, /has no public method top/)
 })

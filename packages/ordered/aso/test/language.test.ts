@@ -22,7 +22,9 @@ function builtInsOfNode(): string[][] {
 function listedInManual(): string[] {
   const page = readFileSync(new URL('../../../../docs/build/packages.md', import.meta.url), 'utf8')
   const [section = ''] = /### Missing built-ins\n[^#]*/.exec(page) ?? []
-  return (section.match(/^\|[^|]*/gm) ?? []).flatMap((cell) => cell.match(/(?<=`)[\w.$]+(?=`)/g) ?? [])
+  return (section.match(/^\|[^|]*/gm) ?? []).flatMap(
+    (cell) => cell.match(/(?<=`)[\w.$]+(?=`)/g) ?? []
+  )
 }
 
 it('the manual lists exactly the built-ins that a bundle lacks', async (t) => {

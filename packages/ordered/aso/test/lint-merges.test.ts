@@ -20,7 +20,14 @@ const merging = (body: string, members = '', top = '') =>
 
 test('each function that throws in a merge is warned of', async (t) => {
   const calls = [
-    ...['Date.now()', 'new Date()', 'Date()', 'performance.now()', 'Math.random()', 'crypto.randomUUID()'],
+    ...[
+      'Date.now()',
+      'new Date()',
+      'Date()',
+      'performance.now()',
+      'Math.random()',
+      'crypto.randomUUID()'
+    ],
     ...['getSystemTime', 'systemTime', 'getNodeID', 'getNodeIP', 'coordinates', 'lookup'].map(
       (name) => `comet.${name}()`
     ),
@@ -72,8 +79,16 @@ test('the clock is found through methods, functions, aliases, mixins and factori
     merging(`globalThis['Date'].now()`),
     merging('time.late()', '', `const time = Object.freeze({ late() { this.now() }, ${NOW} })`),
     merging('new Lease()', '', 'class Lease { at = Date.now() }'),
-    merging('new Lease()', '', 'class Base { constructor() { Date.now() } } class Lease extends Base {}'),
-    merging('new Lease().isOver', '', 'class Lease { get isOver() { return Date.now() } set isOver(it) {} }'),
+    merging(
+      'new Lease()',
+      '',
+      'class Base { constructor() { Date.now() } } class Lease extends Base {}'
+    ),
+    merging(
+      'new Lease().isOver',
+      '',
+      'class Lease { get isOver() { return Date.now() } set isOver(it) {} }'
+    ),
     merging('Lease.now()', '', `class Lease { static ${NOW} now() {} }`),
     `const merging = { onMerge() { this.now() }, now() {} }; export default { ...merging, ${NOW} }`,
     `export default Object.assign({ onMerge() {} }, { onMerge() { Date.now() } })`,
@@ -81,7 +96,11 @@ test('the clock is found through methods, functions, aliases, mixins and factori
     `const define = (object) => object; export default define({ onMerge() { Date.now() } })`,
     `function onMerge() { it.now() } const it = { onMerge, ${NOW} }; export { it as default }`
   ]) {
-    assert.match(linted(code), /^onMerge calls (?:Date\.now|Math\.random)\(\).*be pure[^\n]*$/, code)
+    assert.match(
+      linted(code),
+      /^onMerge calls (?:Date\.now|Math\.random)\(\).*be pure[^\n]*$/,
+      code
+    )
     assert.match(await outcomeOfMerge(code), /not available/)
   }
   const [warning] = warningsOf(merging('this.prune()', `prune() { this.now() },\n${NOW}`), [])
@@ -91,38 +110,58 @@ test('the clock is found through methods, functions, aliases, mixins and factori
 
 test('a pure merge gets no warning', async () => {
   for (const code of [
-    merging('new Date(siblings[0].writtenAt).getTime(); Date.parse("2020"); Date.UTC(1); Math.max(1)'),
+    merging(
+      'new Date(siblings[0].writtenAt).getTime(); Date.parse("2020"); Date.UTC(1); Math.max(1)'
+    ),
     merging('new Date(...[1]); [1].map(String); Object.keys(Date)'),
     merging('', `onGet() { return this.now() }, ${NOW}`),
-    merging('this.touch(1); this.touch(...[1]); this.touch.call(this, 1)', 'touch(at = Date.now()) {}'),
+    merging(
+      'this.touch(1); this.touch(...[1]); this.touch.call(this, 1)',
+      'touch(at = Date.now()) {}'
+    ),
     merging('const Date = { now: () => 1 }; Date.now()'),
     merging('const now = () => 1; now()', '', 'const now = () => Date.now()'),
     merging('const later = () => Date.now()'),
     merging('time.zero()', '', `const time = { zero: () => 0, ${NOW} }`),
-    merging('new Lease().zero()', '', `class Lease { zero() {} ${NOW} static at = () => Date.now() }`),
+    merging(
+      'new Lease().zero()',
+      '',
+      `class Lease { zero() {} ${NOW} static at = () => Date.now() }`
+    ),
     merging('comet.log(comet.hash(comet.getASOKey())); "a".localeCompare("b"); new Map().get(1)'),
     `export default { ...{ onMerge() { Date.now() } }, onMerge() {} }`
   ]) {
     assert.equal(linted(code), '', code)
     assert.equal(await outcomeOfMerge(code), 'merged', code)
   }
-  for (const options of ['{ at: 1 }', `{ at: 1, every: '1h' }`, `{ ...this.when, every: '1h' }`, 'this.when'])
+  for (const options of [
+    '{ at: 1 }',
+    `{ at: 1, every: '1h' }`,
+    `{ ...this.when, every: '1h' }`,
+    'this.when'
+  ])
     assert.equal(linted(merging(`comet.setTimer('a', ${options})`)), '', options)
 })
 
 const SCHEDULE = `schedule() { if (this.due) comet.setTimer('a', { at: this.due }); else comet.clearTimer('a') }`
-const NOT_SET = /^the object clears a timer, but its onMerge sets none.*comet\.setTimer\(name, \{ at \}\)$/
+const NOT_SET =
+  /^the object clears a timer, but its onMerge sets none.*comet\.setTimer\(name, \{ at \}\)$/
 
 test('an object that clears a timer is warned of, unless its onMerge sets one', () => {
   assert.match(linted(merging('', `onUpdate() { this.schedule() }, ${SCHEDULE}`)), NOT_SET)
   assert.match(
-    linted(merging('', 'onTimer: stop', `const { clearTimer } = comet, stop = () => clearTimer('a')`)),
+    linted(
+      merging('', 'onTimer: stop', `const { clearTimer } = comet, stop = () => clearTimer('a')`)
+    ),
     NOT_SET
   )
   assert.equal(linted(merging('this.schedule()', SCHEDULE)), '')
   assert.equal(
     linted(
-      merging('', `onPut() { comet.clearTimer('tick') }, onUpdate() { comet.setTimer('a', { every: '1h' }) }`)
+      merging(
+        '',
+        `onPut() { comet.clearTimer('tick') }, onUpdate() { comet.setTimer('a', { every: '1h' }) }`
+      )
     ),
     ''
   )
@@ -144,7 +183,10 @@ test('the bundle of an always-writable class has these warnings', async (t) => {
     await warningsFor('onMerge() { this.#a() } #a() { this.prune() }'),
     /^onMerge calls Date\.now\(\)/
   )
-  assert.match(await warningsFor('onMerge() { super.late() } late() {}'), /^onMerge calls Date\.now\(\)/)
+  assert.match(
+    await warningsFor('onMerge() { super.late() } late() {}'),
+    /^onMerge calls Date\.now\(\)/
+  )
   assert.match(await warningsFor(`onMerge() {} ${SCHEDULE}`), NOT_SET)
   assert.equal(
     await warningsFor(

@@ -10,7 +10,10 @@ import { warningsOf } from '../src/lint.ts'
 const messages = (code: string) => warningsOf(code, []).map(({ message }) => message)
 
 const WARNED: readonly (readonly [RegExp, ...string[]])[] = [
-  [/^a handler changes globalThis, which is forgotten/, 'export default { onUpdate() { globalThis.n++ } }'],
+  [
+    /^a handler changes globalThis, which is forgotten/,
+    'export default { onUpdate() { globalThis.n++ } }'
+  ],
   [
     /^this\.kept has its old data when onUpgrade begins/,
     'export default { onUpgrade(previous) { this.kept.push(...previous.kept) } }',
@@ -90,7 +93,8 @@ test('a counter of gets conflicts, unless it has a type or an onMerge', () => {
     'if (++this.n >= 3) this.text = null'
   ])
     assert.ok(!gathers(body), body)
-  for (const more of ['onMerge() {}', 'n: crdt.counter()']) assert.ok(!gathers('this.n++', more), more)
+  for (const more of ['onMerge() {}', 'n: crdt.counter()'])
+    assert.ok(!gathers('this.n++', more), more)
   assert.ok(!gathers('this.by.n++', 'n: 0, by: { n: crdt.counter() }'))
   for (const more of ['n: 0, tags: crdt.set()', 'replication: { lifetime: "1h" }'])
     assert.ok(gathers('this.n++', more), more)
@@ -103,12 +107,17 @@ test('a warning names its place', () => {
 
 test('no example is warned of', async () => {
   const root = fileURLToPath(new URL('../../../../', import.meta.url))
-  const files = globSync(['examples/*/*.aso.[jt]s', 'packages/tools/cli/template/object/*.aso.ts'], {
-    cwd: root
-  })
+  const files = globSync(
+    ['examples/*/*.aso.[jt]s', 'packages/tools/cli/template/object/*.aso.ts'],
+    {
+      cwd: root
+    }
+  )
   assert.ok(files.length > 20)
   const found = await Promise.all(
-    files.map(async (file) => messages(await readObject(root + file)).map((text) => `${file}: ${text}`))
+    files.map(async (file) =>
+      messages(await readObject(root + file)).map((text) => `${file}: ${text}`)
+    )
   )
   assert.deepEqual(found.flat(), [])
 })

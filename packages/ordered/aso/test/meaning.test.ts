@@ -7,9 +7,15 @@ import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { readObject } from '../src/index.ts'
 import { bundled, failed, instanceOf, run, succeeded, warningsOf, write } from './support.ts'
 
-const settings = (compilerOptions: object, more = {}) => JSON.stringify({ compilerOptions, ...more })
+const settings = (compilerOptions: object, more = {}) =>
+  JSON.stringify({ compilerOptions, ...more })
 
-async function check(t: TestContext, files: Record<string, string>, expected: unknown, warning = /^$/) {
+async function check(
+  t: TestContext,
+  files: Record<string, string>,
+  expected: unknown,
+  warning = /^$/
+) {
   const code = await bundled(t, files)
   assert.deepEqual(await (await instanceOf(code)).call('run'), expected, JSON.stringify(files))
   assert.match(warningsOf(code), warning)
@@ -23,7 +29,9 @@ const ORDER = `class Line { total = this.count * 2; constructor(public count: nu
 it('fields follow tsconfig.json, however it is written', async (t) => {
   const old = settings({ target: 'ES2020' })
   for (const files of [
-    { 'tsconfig.json': `\ufeff// ours\r\n{ "compilerOptions": { /* old */ "target": "es6", }, }\r\n// end` },
+    {
+      'tsconfig.json': `\ufeff// ours\r\n{ "compilerOptions": { /* old */ "target": "es6", }, }\r\n// end`
+    },
     {
       'src/tsconfig.json': '{ "extends": ["../new", "../old.json"] }',
       'new.json': settings({ target: 'esnext' }),
@@ -46,7 +54,10 @@ it('fields follow tsconfig.json, however it is written', async (t) => {
   assert.deepEqual([file, line], ['a.ts', 3])
   await check(
     t,
-    { 'a.ts': ORDER, 'tsconfig.json': settings({ target: 'es2020', useDefineForClassFields: true }) },
+    {
+      'a.ts': ORDER,
+      'tsconfig.json': settings({ target: 'es2020', useDefineForClassFields: true })
+    },
     'NaN'
   )
   const compiler = { 'node_modules/typescript/package.json': '{ "version": "5.9.2" }' }
@@ -85,7 +96,11 @@ it('decorators are of the kind that tsconfig.json names', async (t) => {
     export default class Desk { @note run(${parameter}) { return [Desk.name, ...seen] } }`
   await check(t, { 'a.ts': text('') }, ['Desk', 'method'])
   const tsconfig = settings({ experimentalDecorators: true, emitDecoratorMetadata: true })
-  await check(t, { 'a.ts': text('@note a?: 1'), 'tsconfig.json': tsconfig }, ['Desk', 'number', 'object'])
+  await check(t, { 'a.ts': text('@note a?: 1'), 'tsconfig.json': tsconfig }, [
+    'Desk',
+    'number',
+    'object'
+  ])
   const inJavaScript = {
     'a.js':
       'let seen\nconst note = (_, name) => { seen = name }\nexport default class { @note run() { return seen } }',
@@ -171,7 +186,10 @@ it('a bundle in which nothing is renamed does not pay for names', async (t) => {
 it('the place of a file gets a warning where it is used', async (t) => {
   const unused = 'export function here() { return import.meta.dirname }'
   const main = "import './b.js'\nexport default class {\n run() { return import.meta.url } }"
-  assert.match(warningsOf(await bundled(t, { 'a.js': main, 'b.js': unused })), /^a\.js:3:17: import\.meta.*$/)
+  assert.match(
+    warningsOf(await bundled(t, { 'a.js': main, 'b.js': unused })),
+    /^a\.js:3:17: import\.meta.*$/
+  )
 })
 
 it('tsconfig.json is among the files to watch', async (t) => {
@@ -216,15 +234,22 @@ const usesOld = (body: string, path = 'old.cjs') => ({
 })
 
 it('CommonJS that relies on sloppy mode is named', async (t) => {
-  const warningOf = async (body: string, path?: string) => warningsOf(await bundled(t, usesOld(body, path)))
+  const warningOf = async (body: string, path?: string) =>
+    warningsOf(await bundled(t, usesOld(body, path)))
   for (const [body, expected] of [
-    ['total = a; for (i in a); [x, { y }] = a', /^old\.cjs is CommonJS .* undeclared i, total, x, y throws$/],
+    [
+      'total = a; for (i in a); [x, { y }] = a',
+      /^old\.cjs is CommonJS .* undeclared i, total, x, y throws$/
+    ],
     ['a = 2; return arguments[0]', /do not change together$/],
     ['(() => arguments[0]++)(); return a', /do not change together$/],
     ['return arguments.callee', /callee throws$/],
     ['(function () { this.x = 1 })()', /this is undefined/],
     ['"use strict"; total = a; a = 2; return arguments[0]', /^$/],
-    ['var n; n = a = arguments.length; try {} catch (e) { e = 1 } exports = n; return this.x', /^$/],
+    [
+      'var n; n = a = arguments.length; try {} catch (e) { e = 1 } exports = n; return this.x',
+      /^$/
+    ],
     ['a = 2; return function () { return arguments[0] }', /^$/]
   ] as const)
     assert.match(await warningOf(`module.exports = function (a) { ${body} }`), expected, body)
@@ -233,7 +258,10 @@ it('CommonJS that relies on sloppy mode is named', async (t) => {
     await warningOf('module.exports = () => { total = 1 }', 'node_modules/old/index.js'),
     /^old\/index\.js is CommonJS/
   )
-  await assert.rejects(warningOf('module.exports = (a) => { with (a) return b }'), /old\.cjs:1:\d+: With/)
+  await assert.rejects(
+    warningOf('module.exports = (a) => { with (a) return b }'),
+    /old\.cjs:1:\d+: With/
+  )
 })
 
 const WATCH =
@@ -243,7 +271,8 @@ const WATCHES = [`${WATCH}\nexport { read }`, `${WATCH}\nexports.read = read`]
 it('a package that starts sees the time 0, and later the real one', async (t) => {
   for (const watch of WATCHES) {
     const code = await bundled(t, {
-      'a.js': "import { read } from 'watch'\nexport default { onGet() { return [...read(), Date.now()] } }",
+      'a.js':
+        "import { read } from 'watch'\nexport default { onGet() { return [...read(), Date.now()] } }",
       'node_modules/watch/index.js': watch
     })
     assert.deepEqual(succeeded(await run(code, { time: 7 })).reply, [0, 0, 7, 7, 7])
@@ -259,9 +288,15 @@ it('what cannot be read while a module loads is refused with its package and its
     return failed(await run(code, { type: 'load' })).message
   }
   for (const watch of WATCHES) {
-    assert.match(await refusal('read()', watch), /read the clock.*, in the package watch, at a\.js:2:\d+$/)
+    assert.match(
+      await refusal('read()', watch),
+      /read the clock.*, in the package watch, at a\.js:2:\d+$/
+    )
     assert.match(await refusal('Date.now()', watch), /read the clock.* result, at a\.js:2:\d+$/)
-    assert.match(await refusal('', `Math.random()\n${watch}`), /Math\.random.*, in the package watch/)
+    assert.match(
+      await refusal('', `Math.random()\n${watch}`),
+      /Math\.random.*, in the package watch/
+    )
   }
 })
 

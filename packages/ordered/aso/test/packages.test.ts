@@ -5,14 +5,22 @@ import { readObject } from '../src/index.ts'
 import { bundled, failed, instanceOf, run, succeeded } from './support.ts'
 
 const code = await readObject(new URL('./signup.aso.ts', import.meta.url))
-const BILLIE = { username: 'billie', email: 'billie@example.com', site: 'https://example.com/', xp: 100 }
+const BILLIE = {
+  username: 'billie',
+  email: 'billie@example.com',
+  site: 'https://example.com/',
+  xp: 100
+}
 
 it('zod and nanoid work within the default limits', async () => {
   const signup = await instanceOf(code)
   const id = String(await signup.call('add', BILLIE))
   assert.match(id, /^[\w-]{21}$/)
   assert.deepEqual(signup.state, { users: { [id]: { ...BILLIE, tags: [] } } })
-  assert.deepEqual(await signup.call('problems', { ...BILLIE, site: 'nowhere', xp: 0.5 }), ['site', 'xp'])
+  assert.deepEqual(await signup.call('problems', { ...BILLIE, site: 'nowhere', xp: 0.5 }), [
+    'site',
+    'xp'
+  ])
   assert.deepEqual(await signup.call('inline', { name: 'bob' }), { name: 'bob' })
   assert.match(String(await signup.call('pin')), /^[\da-f]{10}$/)
   const { thrownMessage, file, line } = failed(await signup.attempt('add', {}))
@@ -37,7 +45,8 @@ it('a bundle of 1 MiB loads, and its calls cost what those of a small one do', a
     )
   const of = (count: number) =>
     bundled(t, {
-      'a.js': "import { all } from 'big'\nexport default class { sum(n) { return all[n]([1, 2], 1).sum } }",
+      'a.js':
+        "import { all } from 'big'\nexport default class { sum(n) { return all[n]([1, 2], 1).sum } }",
       'node_modules/big/index.js': `export const all = []\n${library(count).join('\n')}`
     })
   const [small, large] = [await of(10), await of(10_200)]

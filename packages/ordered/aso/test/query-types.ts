@@ -18,7 +18,9 @@ class Lot {
   })
 
   static async titles(seller: string) {
-    return (await query(Lot, 'selling', { where: { seller } })).items.map(({ fields }) => fields.title)
+    return (await query(Lot, 'selling', { where: { seller } })).items.map(
+      ({ fields }) => fields.title
+    )
   }
 
   static helper(lot: Lot) {
@@ -32,12 +34,18 @@ export async function accepted(lots: RemoteQueries<typeof Lot>) {
   await count(Lot, 'selling')
   await count(Lot, 'selling', { where: { seller: null } })
   await count(Lot, 'selling', { where: { seller: { prefix: 'a' } } })
-  await count(Lot, 'selling', { where: { seller: 'ann', endsAt: new Date(), reserve: { gte: 1, lt: 5 } } })
+  await count(Lot, 'selling', {
+    where: { seller: 'ann', endsAt: new Date(), reserve: { gte: 1, lt: 5 } }
+  })
   const { fields } = (await query(Lot, 'selling', { where: {}, reverse: true, limit: 1 })).items[0]!
   const { tags } = (await query(Lot, 'tagged', { where: { tags: 'old' } })).items[0]!.fields
   const bid = (await query(Lot, 'bids', { where: { 'bids.user': 'ann' } })).items[0]!.fields
-  await count(Lot, 'selling', { where: { seller: { in: ['ann', null] }, endsAt: { gt: new Date() } } })
-  await count(Lot, 'selling', { filter: { tags: 'old', note: { not: null }, reserve: { in: [1, 2] } } })
+  await count(Lot, 'selling', {
+    where: { seller: { in: ['ann', null] }, endsAt: { gt: new Date() } }
+  })
+  await count(Lot, 'selling', {
+    filter: { tags: 'old', note: { not: null }, reserve: { in: [1, 2] } }
+  })
   await query(Lot, 'selling', {
     filter: { or: [{ title: { prefix: 'a' } }, { tags: { not: { in: ['x'] } } }] }
   })

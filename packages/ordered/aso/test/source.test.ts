@@ -57,7 +57,12 @@ it('a file is UTF-8, and only one of an installed package may have a NUL', async
 
 const BROKEN: readonly (readonly [text: string, line: number, column: number, says: RegExp])[] = [
   ['export default {\n  a: 1 as\n}', 3, 1, /^x\.ts:3:1: Unexpected token/],
-  ['const a = 1\n  enum Colour { Red }\nexport default { a }', 2, 3, /^x\.ts:2:3: .*enum is not supported/]
+  [
+    'const a = 1\n  enum Colour { Red }\nexport default { a }',
+    2,
+    3,
+    /^x\.ts:2:3: .*enum is not supported/
+  ]
 ]
 
 it('what cannot be stripped is said with its place', () => {

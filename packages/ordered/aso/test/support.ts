@@ -62,7 +62,8 @@ export function failed(outcome: Outcome) {
 export async function instanceOf(code: string) {
   const instance = {
     state: succeeded(await run(code, { type: 'put' })).state,
-    attempt: (...payload: Value[]) => run(code, { caller: { id: 'alice', payload } }, instance.state),
+    attempt: (...payload: Value[]) =>
+      run(code, { caller: { id: 'alice', payload } }, instance.state),
     async call(...payload: Value[]): Promise<unknown> {
       const { state, reply } = succeeded(await instance.attempt(...payload))
       instance.state = state

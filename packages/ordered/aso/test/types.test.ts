@@ -31,8 +31,16 @@ const BAD: readonly Bad[] = [
     says: /'string' is not assignable to parameter of type 'number'/
   },
   { name: 'a handler that nobody calls', body: 'onGte() {}', says: /'onGte' does not exist/ },
-  { name: 'a veto that is none', body: 'onDelete() { return "no" }', says: /'string' is not assignable/ },
-  { name: 'a put that stores something else', body: 'onPut() { return { count: 1 } }', says: /names/ },
+  {
+    name: 'a veto that is none',
+    body: 'onDelete() { return "no" }',
+    says: /'string' is not assignable/
+  },
+  {
+    name: 'a put that stores something else',
+    body: 'onPut() { return { count: 1 } }',
+    says: /names/
+  },
   {
     name: 'a payload taken for what it may not be',
     body: 'onGet(caller) { return caller.payload.port }',
@@ -67,7 +75,10 @@ const STATES = [
   { own: 'seen: { by?: WeakMap<object, number> }[]', body: 'seen: [],', place: 'seen[].by' }
 ]
 
-const sourceOf = (own: string, body: string) => `import type { ActiveObject, Comet, Local } from '@halley/aso'
+const sourceOf = (
+  own: string,
+  body: string
+) => `import type { ActiveObject, Comet, Local } from '@halley/aso'
 declare const comet: Comet
 declare const local: Local<{ gets: number }>
 void comet, local
@@ -96,7 +107,10 @@ before(async () => {
     skipLibCheck: true,
     paths: { '@halley/aso': [join(root, 'packages/ordered/aso/test/authors.ts')] }
   }
-  await writeFile(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, include: ['*.ts'] }))
+  await writeFile(
+    join(folder, 'tsconfig.json'),
+    JSON.stringify({ compilerOptions, include: ['*.ts'] })
+  )
   await writeFile(join(folder, 'package.json'), '{ "type": "module" }')
   for (const [at, { body }] of BAD.entries())
     await writeFile(join(folder, `bad-${at}.ts`), sourceOf(OWN, body))
@@ -111,7 +125,9 @@ before(async () => {
     encoding: 'utf8',
     cwd: folder
   })
-  for (const [, file, place, text] of stdout.matchAll(/^([\w-]+\.ts)\((\d+),\d+\): error (.*(?:\n .*)*)/gm))
+  for (const [, file, place, text] of stdout.matchAll(
+    /^([\w-]+\.ts)\((\d+),\d+\): error (.*(?:\n .*)*)/gm
+  ))
     complaints.set(file!, `${complaints.get(file!) ?? ''}${place}: ${text}\n`)
 })
 

@@ -7,12 +7,18 @@ import { bundled, instanceOf } from './support.ts'
 
 const SOURCE = 'export class Members { list() {} protected promote() {} private audit() {} }'
 const JS = 'export class Members { list() {} promote() {} audit() {} }'
-const DTS = 'export declare class Members { list(): void; protected promote(): void; private audit; }'
+const DTS =
+  'export declare class Members { list(): void; protected promote(): void; private audit; }'
 
 const club = (from: string, members = '') =>
   `import { Members } from '${from}'\nexport default class Club extends Members { ${members} }`
 
-async function check(t: TestContext, files: Record<string, string>, expected: string, warning = /^$/) {
+async function check(
+  t: TestContext,
+  files: Record<string, string>,
+  expected: string,
+  warning = /^$/
+) {
   const code = await bundled(t, files)
   const { methods } = (await (await instanceOf(code)).call()) as { methods: { name: string }[] }
   assert.equal(methods.map(({ name }) => name).join(' '), expected, Object.keys(files).join())
@@ -25,13 +31,20 @@ async function check(t: TestContext, files: Record<string, string>, expected: st
 }
 
 it('a compiled base class has the public methods of its declarations or its source', async (t) => {
-  const { code: mapped } = await transform(SOURCE, { loader: 'ts', sourcefile: 'm.ts', sourcemap: 'inline' })
+  const { code: mapped } = await transform(SOURCE, {
+    loader: 'ts',
+    sourcefile: 'm.ts',
+    sourcemap: 'inline'
+  })
   for (const files of [
     { 'lib/m.d.ts': DTS },
     { 'lib/m.ts': SOURCE },
     { 'lib/m.js': mapped },
     { 'tsconfig.json': '{ "compilerOptions": { "outDir": "lib" } }', 'src/m.ts': SOURCE },
-    { 'tsconfig.json': '{ "compilerOptions": { "outDir": "lib", "rootDir": "a" } }', 'a/m.ts': SOURCE },
+    {
+      'tsconfig.json': '{ "compilerOptions": { "outDir": "lib", "rootDir": "a" } }',
+      'a/m.ts': SOURCE
+    },
     { 'lib/m.js.map': '{ "sources": ["../src/m.ts"] }', 'src/m.ts': SOURCE },
     { 'lib/m.js': 'var a=class{list(){}promote(){}};export{a as Members}', 'lib/m.d.ts': DTS },
     {
@@ -44,7 +57,8 @@ it('a compiled base class has the public methods of its declarations or its sour
 })
 
 it('without these, its methods are not public, and the author is told', async (t) => {
-  const told = /m\.js seems to be compiled, and no \.d\.ts says whether list, promote, audit are public/
+  const told =
+    /m\.js seems to be compiled, and no \.d\.ts says whether list, promote, audit are public/
   const indirect = "import { Members as Base } from './m.js'\nexport class Members extends Base {}"
   for (const [main, path, more] of [
     ['club.js', 'shared/dist/m.js', {}],
@@ -91,7 +105,12 @@ it('JavaScript that is a source says what is public with JSDoc', async (t) => {
   const allowed = { 'tsconfig.json': '{ "compilerOptions": { "allowJs": true } }' }
   await check(t, { 'club.ts': club('./lib/m.js'), 'lib/m.js': base, ...allowed }, 'list')
   const marked = 'export class Members { /** @public */ list() {} audit() {} }'
-  await check(t, { 'club.js': club('./dist/m.js'), 'dist/m.js': marked }, 'list', /whether audit is public/)
+  await check(
+    t,
+    { 'club.js': club('./dist/m.js'), 'dist/m.js': marked },
+    'list',
+    /whether audit is public/
+  )
 })
 
 it('an override opens a hidden method only if its language says so', async (t) => {
@@ -103,7 +122,12 @@ it('an override opens a hidden method only if its language says so', async (t) =
     /so clients cannot call it/
   )
   await check(t, { 'club.js': club('m', '/** @public */ promote() {}'), ...base }, 'promote')
-  await check(t, { 'club.ts': club('m', 'promote() {}'), ...base }, 'promote', /and clients can call it/)
+  await check(
+    t,
+    { 'club.ts': club('m', 'promote() {}'), ...base },
+    'promote',
+    /and clients can call it/
+  )
   await check(t, { 'club.ts': club('m', 'public promote() {}'), ...base }, 'promote')
 })
 

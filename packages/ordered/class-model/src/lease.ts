@@ -39,7 +39,8 @@ export interface Spreading {
 }
 
 type Timer =
-  { readonly of: 'renewal' | 'grace' | 'pulse' } | { readonly of: 'deploy'; readonly deploy: Spreading }
+  | { readonly of: 'renewal' | 'grace' | 'pulse' }
+  | { readonly of: 'deploy'; readonly deploy: Spreading }
 
 export type LeaseEffect =
   /** Bring the copy up to date. Report a success to `renewed`, and then either outcome to `checked`. */
@@ -47,7 +48,11 @@ export type LeaseEffect =
   /** Pass the timer to `fired` after this time. */
   | { readonly type: 'timer'; readonly ms: Millis; readonly timer: Timer }
   /** The waiting calls of ordered or of always-writable classes use the copy now, or fail. */
-  | { readonly type: 'release'; readonly isOrdered: boolean; readonly failure?: Failure | undefined }
+  | {
+      readonly type: 'release'
+      readonly isOrdered: boolean
+      readonly failure?: Failure | undefined
+    }
   /** The deploy may return. */
   | { readonly type: 'spread'; readonly deploy: Spreading }
 
@@ -92,7 +97,8 @@ export class Lease {
     this.#usedAt = now.steady
     if (!this.#isRenewing) this.#beginRenewing(now)
     if (isOrdered ? this.#checks > 0 : this.#grace !== undefined) return true
-    if (this.#isCurrent(now) || (isOrdered ? this.#mayDoWithout(now) : this.#isGraceOver)) return false
+    if (this.#isCurrent(now) || (isOrdered ? this.#mayDoWithout(now) : this.#isGraceOver))
+      return false
     if (this.#checks === 0) this.#checkForCalls()
     if (isOrdered) return true
     this.#grace = { of: 'grace' }
@@ -142,7 +148,8 @@ export class Lease {
     else if (timer.of === 'renewal') this.#renew(now)
     else if (timer === this.#loss?.pulse && isBefore(now, this.#loss.end)) this.#extendLoss(now)
     // If the copy is known to be outdated and a majority is within reach, the grace lasts until the check has ended.
-    else if (timer === this.#grace && !(this.#isBehind && this.reachesMostNodes())) this.#endGrace(now)
+    else if (timer === this.#grace && !(this.#isBehind && this.reachesMostNodes()))
+      this.#endGrace(now)
   }
 
   reachesMostNodes(): boolean {
@@ -208,7 +215,9 @@ export class Lease {
   }
 
   #isEverywhere({ revision, peers }: Spreading): boolean {
-    return peers.length < BUCKET && peers.every((peer) => (this.#announced.get(peer) ?? 0) >= revision)
+    return (
+      peers.length < BUCKET && peers.every((peer) => (this.#announced.get(peer) ?? 0) >= revision)
+    )
   }
 
   #spread(deploy: Spreading): void {

@@ -39,9 +39,11 @@ export class HeaderRules {
       const line = untrimmed.trim()
       if (line === '' || line.startsWith('#')) continue
       // An unindented line that is no header counts as a mistyped path, so that the headers below it do not join the rule above.
-      const isPath = /^(?:\/|https?:\/\/)/i.test(line) || (line === untrimmed.trimEnd() && !/^!|:/.test(line))
+      const isPath =
+        /^(?:\/|https?:\/\/)/i.test(line) || (line === untrimmed.trimEnd() && !/^!|:/.test(line))
       const parsed = isPath ? parsePath(line) : parseHeader(line)
-      const ignore = (why: string) => this.problems.push(`${HEADERS_FILE}:${at + 1} is ignored: ${why}`)
+      const ignore = (why: string) =>
+        this.problems.push(`${HEADERS_FILE}:${at + 1} is ignored: ${why}`)
       if (isPath) rule = undefined
       if (typeof parsed === 'string') ignore(parsed)
       else if ('path' in parsed && this.#rules.length === MOST_RULES)
@@ -71,7 +73,8 @@ export class HeaderRules {
       .flatMap((path) => [`/${path}`, `/${base}${path}`])
     const found = new Map<string, string>()
     for (const rule of this.#rules) {
-      if ((rule.host ?? hostname) !== hostname || !addresses.some((one) => rule.path.test(one))) continue
+      if ((rule.host ?? hostname) !== hostname || !addresses.some((one) => rule.path.test(one)))
+        continue
       for (const { name, value } of rule.headers)
         if (value === undefined) found.delete(name)
         else if (found.get(name) !== value)
@@ -90,7 +93,9 @@ function parsePath(line: string): Rule | string {
   if (path.split('*').length > 2) return 'a path has at most one "*"'
   const segments = (path || '/')
     .split('/')
-    .map((segment) => (/^:\w+$/.test(segment) ? '[^/]+' : segment.split('*').map(literal).join('.*')))
+    .map((segment) =>
+      /^:\w+$/.test(segment) ? '[^/]+' : segment.split('*').map(literal).join('.*')
+    )
   return {
     host: host?.toLowerCase().replace(/:\d+$/, ''),
     path: new RegExp(`^${segments.join('/')}$`, 's'),
@@ -110,7 +115,8 @@ function literal(text: string): string {
 function parseHeader(line: string): Rule['headers'][number] | string {
   if (line.length > LINE_LENGTH) return `it has more than ${LINE_LENGTH} characters`
   const [, removed, written = removed, value] = HEADER_LINE.exec(line) ?? []
-  if (written === undefined) return 'a header is written on one line, such as "X-Frame-Options: DENY"'
+  if (written === undefined)
+    return 'a header is written on one line, such as "X-Frame-Options: DENY"'
   const name = written.toLowerCase()
   if (RESERVED.test(name)) return `only the node sets ${written}`
   // Netlify reads Basic-Auth as the page's password. Sent as a header, it would reveal that password to every visitor.

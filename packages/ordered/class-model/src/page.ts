@@ -59,7 +59,10 @@ export function checkPageSize(files: readonly Pick<PageFile, 'path' | 'bytes'>[]
   const check = (used: number, allowed: number, what: string): void => {
     if (used > allowed) throw new ModelError('VALUE_TOO_LARGE', what, { used, allowed })
   }
-  const [{ bytes, fileBytes }, total] = [PAGE_LIMITS, files.reduce((sum, file) => sum + file.bytes, 0)]
+  const [{ bytes, fileBytes }, total] = [
+    PAGE_LIMITS,
+    files.reduce((sum, file) => sum + file.bytes, 0)
+  ]
   const inMiB = (count: number): string => `${Math.ceil((10 * count) / MiB) / 10} MiB`
   const largest = files.reduce((a, b) => (b.bytes > a.bytes ? b : a), { path: '', bytes: 0 })
   const culprit = `${JSON.stringify(largest.path)} has ${inMiB(largest.bytes)}`
@@ -68,7 +71,11 @@ export function checkPageSize(files: readonly Pick<PageFile, 'path' | 'bytes'>[]
     bytes,
     `the page has ${inMiB(total)}, and may have ${inMiB(bytes)}; its largest file ${culprit}`
   )
-  check(largest.bytes, fileBytes, `the file ${culprit}, and a file of a page may have ${inMiB(fileBytes)}`)
+  check(
+    largest.bytes,
+    fileBytes,
+    `the file ${culprit}, and a file of a page may have ${inMiB(fileBytes)}`
+  )
   check(
     files.length,
     PAGE_LIMITS.files,

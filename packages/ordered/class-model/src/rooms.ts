@@ -78,11 +78,17 @@ export function storedConnection(value: Value): StoredConnection {
     gateway: text(gateway, 'the gateway', 128),
     user: user === undefined ? user : text(user, 'the user', USER_BYTES),
     address: address === undefined ? address : text(address, 'the address', 64),
-    info: info === undefined ? info : encodeValue(info, 'what onJoin returns', ROOM_LIMITS.presenceBytes),
+    info:
+      info === undefined
+        ? info
+        : encodeValue(info, 'what onJoin returns', ROOM_LIMITS.presenceBytes),
     joinedAt: Number.isSafeInteger(joinedAt) ? Math.max(0, Number(joinedAt)) : 0,
     isListed: isListed === true,
-    message: message === undefined ? message : text(message, 'the message', ROOM_LIMITS.messageBytes),
-    graceMs: Number.isSafeInteger(graceMs) ? Math.min(Number(graceMs), ROOM_LIMITS.graceMs) : undefined
+    message:
+      message === undefined ? message : text(message, 'the message', ROOM_LIMITS.messageBytes),
+    graceMs: Number.isSafeInteger(graceMs)
+      ? Math.min(Number(graceMs), ROOM_LIMITS.graceMs)
+      : undefined
   }
 }
 
@@ -144,7 +150,10 @@ export class RoomTransaction {
       if (!isConnectionId(key.slice(1)))
         throw new ModelError('VALUE_INVALID', 'this is no id of a connection')
       if (value !== undefined) storedConnection(value)
-      this.#changed.set(key, value === undefined ? null : encodeValue(value, 'the connection', STORED_BYTES))
+      this.#changed.set(
+        key,
+        value === undefined ? null : encodeValue(value, 'the connection', STORED_BYTES)
+      )
     } catch (error) {
       if (!(error instanceof ModelError)) throw error
       this.failure ??= { code: error.code, message: error.message }
@@ -168,7 +177,8 @@ export function decodeConnection(bytes: Uint8Array): Value {
 function broadcastOf(given: Value | undefined): Broadcast {
   const { name, value = null, to, except } = fieldsOf(given)
   // Text that is not a connection id cannot match any connection, so it is dropped.
-  const idsOf = (ids: Value | undefined) => (Array.isArray(ids) ? ids.filter(isConnectionId) : undefined)
+  const idsOf = (ids: Value | undefined) =>
+    Array.isArray(ids) ? ids.filter(isConnectionId) : undefined
   return {
     name: text(name, 'the name of an event', ROOM_LIMITS.nameBytes),
     value: encodeValue(value, 'the event', ROOM_LIMITS.eventBytes),
@@ -182,7 +192,8 @@ function fieldsOf(value: Value | undefined): Readonly<Record<string, Value | und
 }
 
 function text(value: Value | undefined, what: string, bytes: number): string {
-  if (typeof value === 'string' && value.isWellFormed() && Buffer.byteLength(value) <= bytes) return value
+  if (typeof value === 'string' && value.isWellFormed() && Buffer.byteLength(value) <= bytes)
+    return value
   throw new ModelError('VALUE_INVALID', `${what} is text of at most ${bytes} bytes`)
 }
 

@@ -98,7 +98,9 @@ export class RowTransaction {
   /** The changed rows and connections, or undefined if there are none. Deleting a row that does not exist is no change. */
   get changes(): AttachmentChange[] | undefined {
     const { changes } = this.#changed
-    const hasEffect = changes.some(([name, value]) => value !== null || this.#base.get(name) !== undefined)
+    const hasEffect = changes.some(
+      ([name, value]) => value !== null || this.#base.get(name) !== undefined
+    )
     return hasEffect ? changes : undefined
   }
 
@@ -123,7 +125,9 @@ export class RowTransaction {
     const name = rowName(key)
     const value = this.#changed.get(name)
     if (value === undefined) return { value }
-    return this.#countRead([name, value]) ? { value: boxedRow({ key, value }).value } : ROWS_EXCEEDED
+    return this.#countRead([name, value])
+      ? { value: boxedRow({ key, value }).value }
+      : ROWS_EXCEEDED
   }
 
   list(range: RowRange, limit: number): Read<Row[]> {

@@ -87,7 +87,9 @@ test('fields are found behind any other values', async () => {
     fc.array(leaf).map((items) => new Set(items)),
     leaf.map((item) => new Map([[1, item]]))
   )
-  const state = fc.dictionary(fc.constantFrom('a', 'ab', 'b', 'é', 'z'), value, { noNullPrototype: true })
+  const state = fc.dictionary(fc.constantFrom('a', 'ab', 'b', 'é', 'z'), value, {
+    noNullPrototype: true
+  })
   const reader = new FieldReader(['a', 'é'])
   const own = (bytes: Uint8Array) =>
     Object.fromEntries(
@@ -99,7 +101,10 @@ test('fields are found behind any other values', async () => {
       assert.deepEqual(reader.read(after), own(after))
       const bytesOf = (bytes: Uint8Array) =>
         encodeValue([[own(bytes).a ?? []], [own(bytes).é ?? []], Object.keys(own(bytes)).sort()])
-      assert.equal(reader.isSame(before, after), Buffer.compare(bytesOf(before), bytesOf(after)) === 0)
+      assert.equal(
+        reader.isSame(before, after),
+        Buffer.compare(bytesOf(before), bytesOf(after)) === 0
+      )
     }),
     RUNS
   )
@@ -110,7 +115,11 @@ test('any bytes give entries or a reason', async () => {
   const bytes = fc.array(fc.oneof(fc.constantFrom(0x61, 0x62, 0x9f, 0xbb, 0xff), fc.nat(255)))
   await fc.assert(
     fc.property(bytes, (rest) => {
-      const { entries, failure } = indexer.of('id', Uint8Array.of(0xa2, 0x61, 0x61, ...rest), undefined)
+      const { entries, failure } = indexer.of(
+        'id',
+        Uint8Array.of(0xa2, 0x61, 0x61, ...rest),
+        undefined
+      )
       assert.ok(failure === undefined || entries.size === 0)
     }),
     RUNS
@@ -140,12 +149,22 @@ test('paths through one list belong to the same item', () => {
     ]
   )
   assert.equal(indexed({ bids, sold: true }).entries.size, 0)
-  assert.equal(indexed({ bids, place: { city: ['Rome'] } }).failure, 'place.city is a second list in the key')
+  assert.equal(
+    indexed({ bids, place: { city: ['Rome'] } }).failure,
+    'place.city is a second list in the key'
+  )
 })
 
 test('a field of the key may have the name of a method of all objects', () => {
   const definition = { key: ['valueOf', 'score'], types: { score: 'number' } } as const
-  const { entries } = new Indexer(definition).of('lot', encodeValue({ valueOf: 'a', score: 1 }), undefined)
+  const { entries } = new Indexer(definition).of(
+    'lot',
+    encodeValue({ valueOf: 'a', score: 1 }),
+    undefined
+  )
   const { after, before } = spanOfRange(definition, { where: { valueOf: 'a' } })
-  assert.equal([...entries.keys()].filter((position) => position > after && position < before).length, 1)
+  assert.equal(
+    [...entries.keys()].filter((position) => position > after && position < before).length,
+    1
+  )
 })

@@ -18,9 +18,13 @@ test('a path matches by its splat and placeholders, and is otherwise plain text'
   ] as const) {
     const rules = new HeaderRules(`${pattern}\n  A: 1`)
     assert.deepEqual(rules.headersFor([matching], '', 'example.org:7080'), { a: '1' }, pattern)
-    if (other !== undefined) assert.deepEqual(rules.headersFor([other], '', 'example.org'), {}, pattern)
+    if (other !== undefined)
+      assert.deepEqual(rules.headersFor([other], '', 'example.org'), {}, pattern)
   }
-  assert.deepEqual(new HeaderRules('https://example.org/*\n  A: 1').headersFor([''], '', 'example.com'), {})
+  assert.deepEqual(
+    new HeaderRules('https://example.org/*\n  A: 1').headersFor([''], '', 'example.com'),
+    {}
+  )
 })
 
 test('a rule may name a path with or without the base', () => {
@@ -66,7 +70,10 @@ test('a faulty line is named and ignored, and a faulty path takes its headers wi
     assert.match(rules.problems[0] ?? '', why)
     assert.deepEqual(rules.lines, ['/*', 'A: 1'])
   }
-  assert.match(new HeaderRules('/a\n'.repeat(1_001)).problems.join(), /^_headers:1001 .* at most 1000 rules$/)
+  assert.match(
+    new HeaderRules('/a\n'.repeat(1_001)).problems.join(),
+    /^_headers:1001 .* at most 1000 rules$/
+  )
 })
 
 test('any text gives headers that HTTP can carry, and its valid lines alone give the same', async () => {
@@ -91,7 +98,10 @@ test('any text gives headers that HTTP can carry, and its valid lines alone give
   await fc.assert(
     fc.property(fc.array(line, { maxLength: 8 }), line, (lines, path) => {
       const rules = new HeaderRules(['/*', ...lines].join('\n'))
-      const [headers, again] = [rules.headersFor([path], ''), new HeaderRules(rules.lines.join('\n'))]
+      const [headers, again] = [
+        rules.headersFor([path], ''),
+        new HeaderRules(rules.lines.join('\n'))
+      ]
       for (const [name, value] of Object.entries(headers)) {
         validateHeaderName(name)
         validateHeaderValue(name, value)

@@ -17,7 +17,8 @@ const letters = (number: number) =>
 test('a flood of different messages neither grows the counts nor hides a rare failure', () => {
   const tally = new Tally()
   tally.failed('a', 'rare', 'm', thrown('rare', 1), 0)
-  for (let at = 0; at < 500; at++) tally.failed('a', 'x', 'm', thrown(letters(at).padEnd(2_000, '!'), 2), at)
+  for (let at = 0; at < 500; at++)
+    tally.failed('a', 'x', 'm', thrown(letters(at).padEnd(2_000, '!'), 2), at)
   const { failures } = sumOf([tally.countsOf('a')])
   assert.deepEqual([failures.length, failures[0]?.count, failures[0]?.isMixed], [12, 490, true])
   assert.ok(failures.some(({ id }) => id === 'rare') && JSON.stringify(failures).length < 6_000)
@@ -32,12 +33,17 @@ test('percentiles lie in the buckets of the calls', () => {
     tally.countsOf('a'),
     tally.countsOf('a')
   ]).methods
-  assert.ok(calls === 200 && p50Ms > 1 && p50Ms <= 2.5 && p99Ms > 250 && p99Ms <= 500 && meanMs === 21.9)
+  assert.ok(
+    calls === 200 && p50Ms > 1 && p50Ms <= 2.5 && p99Ms > 250 && p99Ms <= 500 && meanMs === 21.9
+  )
 })
 
 /** Three nodes: `a` asks, `b` answers if it trusts `a`, and `old` must not be asked. */
 function cluster(isTrusted: boolean, isAnswered = false) {
-  const catalog = { records: new Map([['c', { ordered: true }]]), nameOf: () => 'c' } as unknown as Catalog
+  const catalog = {
+    records: new Map([['c', { ordered: true }]]),
+    nameOf: () => 'c'
+  } as unknown as Catalog
   const logs = new Logs(() => 1)
   const nodes = new Map<string, ClassActivity>()
   for (const self of ['a', 'b'])
@@ -73,7 +79,10 @@ test('a node learns the free space of the nodes that it trusts', async () => {
     { node: 'b', freeBytes: 10 }
   ]
   assert.deepEqual(await cluster(true).activity.disks(), { disks: [a, b], silent: ['old'] })
-  assert.deepEqual(await cluster(false, true).activity.disks(), { disks: [a], silent: ['b', 'old'] })
+  assert.deepEqual(await cluster(false, true).activity.disks(), {
+    disks: [a],
+    silent: ['b', 'old']
+  })
 })
 
 test('a node tells nothing to a peer that may not export, and an older one is not asked', async () => {

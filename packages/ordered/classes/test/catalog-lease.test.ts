@@ -9,10 +9,15 @@ import { CatalogLease } from '../src/classes/catalog-lease.ts'
 function nodeWithLease() {
   const world = {
     ...{ now: 0, suspendedMs: 0, checkMs: 10, checks: 0, stored: 1 },
-    ...{ isReadable: true, reachesGroups: true, peers: new Map(Object.entries({ b: true, c: true })) }
+    ...{
+      isReadable: true,
+      reachesGroups: true,
+      peers: new Map(Object.entries({ b: true, c: true }))
+    }
   }
   const sleepers = new Set<{ readonly until: number; readonly wake: () => void }>()
-  const sleep = (ms: number) => new Promise<void>((wake) => sleepers.add({ until: world.now + ms, wake }))
+  const sleep = (ms: number) =>
+    new Promise<void>((wake) => sleepers.add({ until: world.now + ms, wake }))
   const copy = {
     revision: 1,
     async check() {
@@ -55,7 +60,8 @@ function nodeWithLease() {
     return [result[0], world.now - since]
   }
   /** The revision that a call uses, or its error, and how long it has waited. */
-  const call = (isOrdered = true) => timed(Promise.resolve(lease.wait(isOrdered)).then(() => copy.revision))
+  const call = (isOrdered = true) =>
+    timed(Promise.resolve(lease.wait(isOrdered)).then(() => copy.revision))
   return { world, lease, advance, timed, call }
 }
 
@@ -142,5 +148,9 @@ test('a deploy waits for the announcements of all nodes, or until their leases h
     world.peers.set(`peer${at}`, true)
     lease.heard(1, `peer${at}`)
   }
-  assert.equal((await timed(lease.spread()))[1], 3_100, 'there may be nodes that this one does not know')
+  assert.equal(
+    (await timed(lease.spread()))[1],
+    3_100,
+    'there may be nodes that this one does not know'
+  )
 })

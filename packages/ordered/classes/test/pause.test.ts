@@ -17,7 +17,8 @@ import {
 
 const deploy = (before: ClassRecord | undefined, code: string, percent = 100) =>
   deployed(before, { ordered: true, methods: [] }, { hash: sha256(code), deployedAt: 0 }, percent)
-const finish = (record: ClassRecord) => swept(record, { nodes: ['n'], missing: [], inUse: [], failures: [] })
+const finish = (record: ClassRecord) =>
+  swept(record, { nodes: ['n'], missing: [], inUse: [], failures: [] })
 const pause = (record: ClassRecord) => paused('cart', record)
 const targets = (record: ClassRecord) => [
   ...new Set(Array.from({ length: 50 }, (_, at) => targetOf(record, `cart/${at}`).version))

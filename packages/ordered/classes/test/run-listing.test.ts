@@ -20,7 +20,8 @@ test('each run of a long page has only its own failure', async () => {
 })
 
 test('a run that gives no status is listed as the index has it, and a clean one is not asked', async () => {
-  const failing = (code: HalleyError['code']) => () => Promise.reject(new HalleyError(code, 'no status'))
+  const failing = (code: HalleyError['code']) => () =>
+    Promise.reject(new HalleyError(code, 'no status'))
   for (const code of ['RUN_UNKNOWN', 'RUN_FORBIDDEN', 'TIMEOUT', 'BUSY', 'STORAGE_FAILED'] as const)
     assert.deepEqual(await listed(['NO'], failing(code)), ['NO'])
   const bug = () => Promise.reject(new TypeError('a bug'))

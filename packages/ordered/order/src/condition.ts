@@ -35,7 +35,11 @@ interface Reading {
 /** Cache of the readings of quiescent groups, which do not change. */
 const quiescent = new WeakMap<Group, Reading>()
 
-export function conditionOf(groups: readonly Group[], options: OrderOptions, wall: Millis): Condition {
+export function conditionOf(
+  groups: readonly Group[],
+  options: OrderOptions,
+  wall: Millis
+): Condition {
   const usage = new Map<string, number>()
   let [storedBytes, receiptBytes, short, lateMs] = [0, 0, 0, 0]
   for (const group of groups) {
@@ -47,7 +51,9 @@ export function conditionOf(groups: readonly Group[], options: OrderOptions, wal
     if (currentMembers(group) < options.quorum.n) short++
     lateMs = Math.max(lateMs, wall - reading.firstWake)
   }
-  const ownersFull = [...usage.values()].filter((bytes) => bytes >= options.ownerStorageBytes).length
+  const ownersFull = [...usage.values()].filter(
+    (bytes) => bytes >= options.ownerStorageBytes
+  ).length
   const storageUsed = storedBytes / options.storageBytes
   return { storedBytes, storageUsed, receiptBytes, ownersFull, short, lateMs }
 }
@@ -55,7 +61,9 @@ export function conditionOf(groups: readonly Group[], options: OrderOptions, wal
 /** `storedBytes` alone, which takes no scan. */
 export function storedBytesOf(group: Group): number {
   const known = quiescent.get(group)
-  return known?.index === group.raft.log.last.index ? known.storedBytes : countOf(group.read(KEYS.usage))
+  return known?.index === group.raft.log.last.index
+    ? known.storedBytes
+    : countOf(group.read(KEYS.usage))
 }
 
 function readingOf(group: Group): Reading {
@@ -77,7 +85,9 @@ function readingOf(group: Group): Reading {
 /** How many voters are up to date. In a quiescent group all count although they are silent, because it quiesces only while all are current. */
 function currentMembers({ raft, reconfiguration }: Group): number {
   const { voters } = raft.log.configuration.members
-  return voters.filter((member) => raft.isQuiescent || reconfiguration?.stateOf(member) === 'current').length
+  return voters.filter(
+    (member) => raft.isQuiescent || reconfiguration?.stateOf(member) === 'current'
+  ).length
 }
 
 function firstWake({ raft }: Group): Millis {

@@ -79,7 +79,11 @@ export const GROUP_MESSAGES = {
   recover: struct({}),
   /** `claim`, `pledge` and `release` decide who creates the groups (groups/creation.ts). A pledge carries its sender's electorate. */
   claim: struct({ round: whole() }),
-  pledge: struct({ ...PLEDGE.fields, nodes: list(NODE, ELECTORATE_NODES), mayHaveForgotten: BOOLEAN }),
+  pledge: struct({
+    ...PLEDGE.fields,
+    nodes: list(NODE, ELECTORATE_NODES),
+    mayHaveForgotten: BOOLEAN
+  }),
   release: struct({ round: whole() }),
   /** One round trip confirms all leaderships of a node (indexes/server.ts). `denied`: the groups whose checks have failed. */
   confirm: struct({ round: whole(), checks: TERM_CHECKS }),
@@ -96,7 +100,9 @@ export type GroupMessageBody = CaseOf<'type', typeof GROUP_MESSAGES>
 /** @property epoch counts the forced recoveries of the group. A later epoch ends all members of earlier ones. */
 export type GroupMessage = GroupMessageBody & { readonly group: number; readonly epoch: number }
 
-export type GroupMessageOf<Type extends GroupMessage['type']> = GroupMessage & { readonly type: Type }
+export type GroupMessageOf<Type extends GroupMessage['type']> = GroupMessage & {
+  readonly type: Type
+}
 
 /** @param mayWait the message may wait for other traffic to that node, up to the next heartbeat */
 export type Send = (to: NodeId, message: GroupMessage, mayWait?: boolean) => void

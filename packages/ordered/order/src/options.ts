@@ -51,8 +51,10 @@ export const ORDER_DEFAULTS: OrderTuning = {
 
 export const ORDER_COUNTS = {
   ...NO_ROOM_COUNTS,
-  orderedChanges: 'changes of ordered objects that this node has committed as the leader of their group',
-  orderedRepeats: 'retries of ordered requests that were answered from the receipt of an earlier attempt',
+  orderedChanges:
+    'changes of ordered objects that this node has committed as the leader of their group',
+  orderedRepeats:
+    'retries of ordered requests that were answered from the receipt of an earlier attempt',
   receiptsRefused:
     'ordered requests that got `BUSY` because the answers that are kept for retries fill `--storage`, or their address’s share of it',
   orderedRefusals:
@@ -62,7 +64,8 @@ export const ORDER_COUNTS = {
   webhookAttempts: 'HTTP requests that this node has made for webhooks',
   webhooksDelivered: 'webhooks that their destinations have accepted',
   fetchAttempts: 'HTTP requests that this node has made for the `fetch` of workflows',
-  sendRetries: 'attempts at messages, webhooks and their onAnswer that failed, and will be repeated',
+  sendRetries:
+    'attempts at messages, webhooks and their onAnswer that failed, and will be repeated',
   sendsFailed: 'messages and webhooks that have failed for good. `halley failed list` shows them',
   failedSendsDropped:
     'failed messages and webhooks that were dropped before their time to make room for others, and can no longer be resent',
@@ -76,7 +79,8 @@ export const ORDER_COUNTS = {
   memberChanges: 'changes of a group’s members that this node began as its leader',
   malformedNotes:
     'messages about groups that could not be read and were dropped. A node is faulty or hostile',
-  seatsLost: 'memberships of groups that this node gave up because their data was damaged. Replace the disk'
+  seatsLost:
+    'memberships of groups that this node gave up because their data was damaged. Replace the disk'
 } as const
 
 export type OrderCounts = Pick<Counts<keyof typeof ORDER_COUNTS>, 'add'>

@@ -68,7 +68,14 @@ import { Watches } from './origin/watchers.ts'
 import type { DeadKind } from './outbox/dead-letters.ts'
 import type { Backlog, Delivery } from './outbox/format.ts'
 import { NodeTransport, type OutboxEffect } from './outbox/transport.ts'
-import { type AnswerTo, declarationOf, failed, NOT_HERE, type Question, type Result } from './questions.ts'
+import {
+  type AnswerTo,
+  declarationOf,
+  failed,
+  NOT_HERE,
+  type Question,
+  type Result
+} from './questions.ts'
 import { NONCE_DIGITS, nodeOf } from './raft/members.ts'
 import { RecentQueries } from './recent-queries.ts'
 import type { NodeParts } from './shared-parts.ts'
@@ -81,7 +88,11 @@ export type OrderEffect =
   /** One atomic write, answered by `written` or `unwritten`. No other follows before that. */
   | { readonly type: 'order.write'; readonly changes: readonly Change[] }
   /** For the node's log: a group's data is damaged, or a peer belongs to another group set. */
-  | { readonly type: 'order.damaged'; readonly group: number; readonly unreadable: string | undefined }
+  | {
+      readonly type: 'order.damaged'
+      readonly group: number
+      readonly unreadable: string | undefined
+    }
   | { readonly type: 'order.foreign'; readonly peer: NodeId }
 
 export interface OrderInit extends Omit<NodeParts, 'counts' | 'mayExport'> {
@@ -156,7 +167,11 @@ export class Order {
       missing: () => this.#creation.missing,
       send: this.#send
     })
-    this.#requests = new ClientRequests({ ...init, router: this.#router, groups: () => this.groups })
+    this.#requests = new ClientRequests({
+      ...init,
+      router: this.#router,
+      groups: () => this.groups
+    })
     this.#creation = new Creation({
       ...init,
       prng: createPrng(`${init.secret} creation`),
@@ -192,7 +207,9 @@ export class Order {
 
   /** Whether a client's write is on this node's disk, or on its way there (disk/contents.ts). */
   get holdsData(): boolean {
-    this.#holdsData ??= Iterator.from(this.#init.disk.scan({ after: 'G', before: 'I' })).some(storesData)
+    this.#holdsData ??= Iterator.from(this.#init.disk.scan({ after: 'G', before: 'I' })).some(
+      storesData
+    )
     return this.#holdsData
   }
 
@@ -214,7 +231,8 @@ export class Order {
   get backlog(): Omit<Backlog, 'oldest'> & { readonly failed: Record<DeadKind, number> } {
     const outboxes = this.#localGroups.flatMap(({ service }) => service?.outbox ?? [])
     const all = outboxes.flatMap(({ pending }) => pending.backlog ?? [])
-    const kept = (kind: DeadKind): number => outboxes.reduce((sum, { dead }) => sum + dead.counts[kind], 0)
+    const kept = (kind: DeadKind): number =>
+      outboxes.reduce((sum, { dead }) => sum + dead.counts[kind], 0)
     return {
       failed: { webhook: kept('webhook'), message: kept('message'), answer: kept('answer') },
       sends: all.reduce((sum, { sends }) => sum + sends, 0),
@@ -233,7 +251,10 @@ export class Order {
   }
 
   get #localGroups(): Group[] {
-    return Array.from({ length: this.groups ?? 0 }, (_, group) => this.#members?.groupOf(group) ?? []).flat()
+    return Array.from(
+      { length: this.groups ?? 0 },
+      (_, group) => this.#members?.groupOf(group) ?? []
+    ).flat()
   }
 
   // ── clients and operators ──
@@ -244,7 +265,10 @@ export class Order {
   }
 
   /** Asks the leader of a group a question (questions.ts), or the leaders of all groups about an index. */
-  ask<Asked extends Question>(question: Asked, done: (answer: AnswerTo<Asked> | Failure) => void): void {
+  ask<Asked extends Question>(
+    question: Asked,
+    done: (answer: AnswerTo<Asked> | Failure) => void
+  ): void {
     this.#ask(question, done as (answer: object) => void)
   }
 
@@ -278,8 +302,12 @@ export class Order {
       if (groups.length === 0) this.#members?.create()
       for (const { group, state, survivor, revision, era: found } of groups) {
         if (state !== 'lost' || only?.includes(group) === false) continue
-        const epoch = epochAfter(Math.max(found, this.#router.epochOf(group)), sha256(this.#unique()))
-        if (survivor !== undefined && revision > 0) this.#send(survivor, { type: 'recover', group, epoch })
+        const epoch = epochAfter(
+          Math.max(found, this.#router.epochOf(group)),
+          sha256(this.#unique())
+        )
+        if (survivor !== undefined && revision > 0)
+          this.#send(survivor, { type: 'recover', group, epoch })
         // Only this node may begin an epoch without entries (groups/local-groups.ts). A stranger must not, since the members may merely be restarting.
         else if (mayExport(self)) this.#send(self, { type: 'recover', group, epoch })
       }
@@ -289,7 +317,12 @@ export class Order {
 
   /** The node is about to stop. `done` is called when it may, with the number of groups that it could not wait for. */
   stop(done: (left: number) => void): void {
-    this.#stopping = new Stopping({ ...this.#init, groups: () => this.#members, send: this.#send, done })
+    this.#stopping = new Stopping({
+      ...this.#init,
+      groups: () => this.#members,
+      send: this.#send,
+      done
+    })
     this.#stopping.tick()
   }
 
@@ -308,7 +341,8 @@ export class Order {
     this.#noticeGroupSet()
     const bothHaveGroups = groupSet !== undefined && this.#groupSet !== undefined
     if (bothHaveGroups && groupSet.id !== this.#groupSet?.id) return this.#foreign(from)
-    for (const message of messages) if (bothHaveGroups || needsNoGroupSet(message)) this.#take(from, message)
+    for (const message of messages)
+      if (bothHaveGroups || needsNoGroupSet(message)) this.#take(from, message)
   }
 
   /** A node that knows of the groups can never help to create others, so each node hears of them as soon as it connects. */
@@ -437,7 +471,8 @@ export class Order {
   // ── messages ──
 
   readonly #send = (to: NodeId, message: GroupMessage, mayWait = false): void => {
-    if ((message.type === 'ask' || message.type === 'answer') && this.#isUnreadable(to, message)) return
+    if ((message.type === 'ask' || message.type === 'answer') && this.#isUnreadable(to, message))
+      return
     if (to === this.#init.self) return void this.#ownMessages.push(message)
     this.#inform(to, mayWait)
     this.#unsent.add(to, message, mayWait)
@@ -456,7 +491,8 @@ export class Order {
   #isUnreadable(to: NodeId, message: GroupMessageOf<'ask' | 'answer'>): boolean {
     const { group, epoch, origin, id } = message
     const isAsk = message.type === 'ask'
-    if (to === this.#init.self && !(isAsk && declarationOf(message.query.kind).isImport)) return false
+    if (to === this.#init.self && !(isAsk && declarationOf(message.query.kind).isImport))
+      return false
     const why = whyUnreadable(message)
     if (why === undefined) return false
     const failure: Failure = isAsk
@@ -465,13 +501,21 @@ export class Order {
           ...OUTCOME_UNKNOWN,
           message: `the request may have taken effect, but its answer cannot be sent: ${why}`
         }
-    this.#send(isAsk ? origin : to, { type: 'answer', group, epoch, origin, id, result: failed(failure) })
+    this.#send(isAsk ? origin : to, {
+      type: 'answer',
+      group,
+      epoch,
+      origin,
+      id,
+      result: failed(failure)
+    })
     return true
   }
 
   #take(from: NodeId, message: GroupMessage): void {
     if (message.group >= (this.#groupSet?.groups ?? 1)) {
-      if (message.type === 'find') this.#send(from, { type: 'found', group: message.group, epoch: 0 })
+      if (message.type === 'find')
+        this.#send(from, { type: 'found', group: message.group, epoch: 0 })
       return
     }
     if (message.type === 'answer') return this.#answered(from, message)
@@ -489,18 +533,21 @@ export class Order {
       if (message.type !== 'find' || !message.stray?.term) return
       return this.#take(from, { ...message, stray: { ...message.stray, term: 0 } })
     }
-    if (message.type === 'excused') return this.#stopping?.excused(from, message.group, message.term)
+    if (message.type === 'excused')
+      return this.#stopping?.excused(from, message.group, message.term)
     if (message.type === 'invite' && this.#stopping !== undefined)
       return this.#stopping.tell(from, message.group, message.epoch)
     if (message.type === 'ask') return this.#asked(from, message)
     if (message.type === 'confirm' || message.type === 'confirmed')
       return this.#indexServer.receive(from, message)
     const isFounded = this.#groupSet !== undefined
-    if (isAboutCreation(message)) return isFounded ? this.met(from) : this.#creation.receive(from, message)
+    if (isAboutCreation(message))
+      return isFounded ? this.met(from) : this.#creation.receive(from, message)
     this.#members?.receive(from, message)
     if (message.type === 'find' && message.creates && !isFounded) this.#creation.need(from)
     if (message.type !== 'found') return
-    if (message.status?.leading !== undefined) this.#witnesses.led(message.group, from, message.status)
+    if (message.status?.leading !== undefined)
+      this.#witnesses.led(message.group, from, message.status)
     this.#router.found(from, message)
   }
 
@@ -566,7 +613,9 @@ export class Order {
       return reply(failed(NOT_A_MEMBER))
     if (query.kind === 'index') {
       const mayRead = (other: number): boolean => this.#mayBypass(from, origin, other, mayQuery)
-      return mayRead(index) ? this.#indexServer.ask(from, query, mayRead, reply) : reply(failed(NO_QUERIES))
+      return mayRead(index)
+        ? this.#indexServer.ask(from, query, mayRead, reply)
+        : reply(failed(NO_QUERIES))
     }
     // Only a member may pass a query on in the name of another node.
     const sender = from === origin || group.reconfiguration?.isMember(from) ? origin : from
@@ -592,7 +641,12 @@ export class Order {
   }
 
   /** Whether a query may bypass the handlers. Members may, and nodes that have the right. If a member passes the query on, its origin has to be one of these. */
-  #mayBypass(from: NodeId, origin: NodeId, group: number, hasRight: (node: NodeId) => boolean): boolean {
+  #mayBypass(
+    from: NodeId,
+    origin: NodeId,
+    group: number,
+    hasRight: (node: NodeId) => boolean
+  ): boolean {
     if (from === this.#init.self || (from === origin && hasRight(from))) return true
     const isMember = (node: NodeId): boolean =>
       this.#members?.groupOf(group)?.reconfiguration?.isMember(node) === true
@@ -676,7 +730,9 @@ const GREETING: GroupMessage = {
   term: 0
 }
 
-function isAboutCreation(message: GroupMessage): message is GroupMessageOf<'claim' | 'pledge' | 'release'> {
+function isAboutCreation(
+  message: GroupMessage
+): message is GroupMessageOf<'claim' | 'pledge' | 'release'> {
   return message.type === 'claim' || message.type === 'pledge' || message.type === 'release'
 }
 

@@ -11,7 +11,12 @@
 // 3. Ask it from the library: `const { count } = await ask({ kind: 'size', key })`. A question without a `key` names its `group`.
 import { type Failure, KEY_BYTES, type Key } from '@halley/model'
 import { GROUP } from './disk/layout.ts'
-import { INDEX_REQUEST, INDEX_RESULT, type IndexAnswer, type IndexQuestion } from './indexes/format.ts'
+import {
+  INDEX_REQUEST,
+  INDEX_RESULT,
+  type IndexAnswer,
+  type IndexQuestion
+} from './indexes/format.ts'
 import {
   DEAD_LETTER,
   DEAD_LETTERS_PAGE,
@@ -25,7 +30,13 @@ import {
   SERIAL
 } from './outbox/format.ts'
 import { TRAFFIC } from './outbox/traffic.ts'
-import { ANNOUNCEMENT, CURSOR, LISTED_CONNECTION, LISTED_CONNECTIONS, ROOM_PAGE } from './rooms/messages.ts'
+import {
+  ANNOUNCEMENT,
+  CURSOR,
+  LISTED_CONNECTION,
+  LISTED_CONNECTIONS,
+  ROOM_PAGE
+} from './rooms/messages.ts'
 import {
   BOOLEAN,
   type CaseOf,
@@ -107,8 +118,17 @@ export const QUESTIONS = {
 
   /** A long poll for the page after the cursor. It also renews the lease of the gateway's connections. */
   listen: { tag: 18, fields: struct({ gateway: NODE, ...CURSOR.fields }), result: 'heard' },
-  announce: { tag: 19, fields: struct({ gateway: NODE, ...ANNOUNCEMENT.fields }), result: 'announced' },
-  connections: { tag: 20, fields: struct({ key: ORDERED_KEY }), result: 'connections', isExport: true },
+  announce: {
+    tag: 19,
+    fields: struct({ gateway: NODE, ...ANNOUNCEMENT.fields }),
+    result: 'announced'
+  },
+  connections: {
+    tag: 20,
+    fields: struct({ key: ORDERED_KEY }),
+    result: 'connections',
+    isExport: true
+  },
 
   // ── from operators (objects/operators.ts) ──
 
@@ -288,9 +308,14 @@ export function failed(failure: Failure): Result {
 }
 
 /** The result of a question that has not failed. */
-export type ResultOf<Kind extends QuestionKind> = Extract<Result, { readonly kind: Declared[Kind]['result'] }>
+export type ResultOf<Kind extends QuestionKind> = Extract<
+  Result,
+  { readonly kind: Declared[Kind]['result'] }
+>
 
-export type ResultFields<Kind extends QuestionKind> = TypeOf<(typeof RESULTS)[Declared[Kind]['result']]>
+export type ResultFields<Kind extends QuestionKind> = TypeOf<
+  (typeof RESULTS)[Declared[Kind]['result']]
+>
 
 export type Listed = TypeOf<typeof LISTED>
 export type Listing = FieldsOf<'list'>
@@ -307,7 +332,9 @@ export function isRoomQuery(query: Query): query is RoomQuery {
 }
 
 /** A question with a `key` goes to the group of that key. Any other names its group. */
-type Addressed<Asked> = Asked extends { readonly key: Key } ? Asked : Asked & { readonly group: number }
+type Addressed<Asked> = Asked extends { readonly key: Key }
+  ? Asked
+  : Asked & { readonly group: number }
 
 /** What `Order.ask` takes. A question about an index goes to all groups. The questions that the core asks by itself are left out. */
 export type Question =

@@ -10,7 +10,9 @@ test('an answer that always runs out of time lets later ones pass, and is given 
   const cluster = new Cluster()
   cluster.request('a', PUT)
   cluster.mailFailure = (argument) =>
-    Buffer.from(argument).includes('slow') ? { code: 'WALL_CLOCK_EXCEEDED', message: '' } : undefined
+    Buffer.from(argument).includes('slow')
+      ? { code: 'WALL_CLOCK_EXCEEDED', message: '' }
+      : undefined
   const answered = (id: string, attempts: number) => {
     const send = savedWebhook(id)
     return { ...send, envelope: { ...send.envelope, attempts }, answer: { value: encodeValue(1) } }
@@ -18,7 +20,9 @@ test('an answer that always runs out of time lets later ones pass, and is given 
   const sends = [answered('slow-first', 0), answered('quick', 0), answered('slow-last', 439)]
   cluster.answer('a', (core, done) => core.ask({ group: 0, kind: 'resend', sends }, done))
   const waiting = () => {
-    const page = cluster.answer<unknown>('a', (core, done) => core.ask({ group: 0, kind: 'sends' }, done))
+    const page = cluster.answer<unknown>('a', (core, done) =>
+      core.ask({ group: 0, kind: 'sends' }, done)
+    )
     return (page as ResultOf<'sends'>).sends.map(({ id }) => id)
   }
   cluster.pass(100_000)

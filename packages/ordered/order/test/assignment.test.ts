@@ -46,13 +46,17 @@ test('a few nodes that are nearest to most groups leave some leaderships to othe
   const assigned = assign(lists, 3)
   assert.ok(most(assigned.map(([leader]) => leader)) <= 15)
   assert.ok(
-    assigned.every(([, ...followers], group) => followers.every((node) => lists[group]?.includes(node)))
+    assigned.every(([, ...followers], group) =>
+      followers.every((node) => lists[group]?.includes(node))
+    )
   )
 })
 
 test('a node that joins moves few members besides those that it takes', () => {
   const [before, after] = [assign(listsOf(50, 256), 3), assign(listsOf(51, 256), 3)]
-  const moved = after.flatMap((members, group) => members.filter((node) => !before[group]?.includes(node)))
+  const moved = after.flatMap((members, group) =>
+    members.filter((node) => !before[group]?.includes(node))
+  )
   assert.ok(moved.length <= 3 * Math.ceil((3 * 256) / 51), `${moved.length} have moved`)
 })
 
@@ -61,7 +65,10 @@ test('members stay in different zones, and shares follow the weights', () => {
   const sites = new Map(Array.from({ length: 9 }, (_, at) => [`n${at}`, siteOf(at)]))
   const zoneOf = (node: NodeId): unknown => sites.get(node)?.zone
   const lists = listsOf(9, 180).map((list) => [
-    ...new Set([...[...Map.groupBy(list, zoneOf).values()].map(([best]) => best as NodeId), ...list])
+    ...new Set([
+      ...[...Map.groupBy(list, zoneOf).values()].map(([best]) => best as NodeId),
+      ...list
+    ])
   ])
   const assigned = assign(lists, 3, sites)
   assert.ok(assigned.every((members) => new Set(members.map(zoneOf)).size === 3))
@@ -86,7 +93,9 @@ test('leaders spread, and then stay where they are', () => {
   assert.ok(most(leaders()) <= 3)
   cluster.sent.length = 0
   cluster.pass(30_000)
-  assert.ok(!cluster.sent.some(({ message }) => message.type === 'raft' && message.rpc.type === 'vote'))
+  assert.ok(
+    !cluster.sent.some(({ message }) => message.type === 'raft' && message.rpc.type === 'vote')
+  )
 })
 
 test('a group whose leader is not on its list is found, and stays as it is', () => {
@@ -101,7 +110,8 @@ test('a group whose leader is not on its list is found, and stays as it is', () 
   const groups = cluster.answer<readonly GroupView[]>('f', (core, done) => core.statusPoll(done))
   assert.ok(groups.every(({ state, members }) => state === 'serving' && members.length === 3))
   assert.equal(most(groups.map(({ leader }) => leader)), 2)
-  for (let at = 0; at < 30; at++) assert.ok(cluster.request('f', { ...PUT, key: orderedKey(`${at}`) }).ok)
+  for (let at = 0; at < 30; at++)
+    assert.ok(cluster.request('f', { ...PUT, key: orderedKey(`${at}`) }).ok)
 })
 
 test('elections take turns, unless a client waits', () => {

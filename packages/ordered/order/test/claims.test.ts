@@ -25,9 +25,13 @@ function start() {
   const take = (node: NodeId, key: string, name: string, more = {}) => {
     let outcome = 'waits'
     cluster.at(node, (core) =>
-      core.request({ op: 'put', key, value: encodeValue({ name }), ...more }, { id: node }, (response) => {
-        outcome = response.ok ? 'taken' : response.failure.code
-      })
+      core.request(
+        { op: 'put', key, value: encodeValue({ name }), ...more },
+        { id: node },
+        (response) => {
+          outcome = response.ok ? 'taken' : response.failure.code
+        }
+      )
     )
     return () => outcome
   }
@@ -39,7 +43,8 @@ function start() {
   cluster.pass(5_000)
   const appends = (group: number) =>
     cluster.sent.filter(
-      ({ message }) => message.group === group && message.type === 'raft' && message.rpc.type === 'append'
+      ({ message }) =>
+        message.group === group && message.type === 'raft' && message.rpc.type === 'append'
     )
   const [low, high] = [0, 1].map((group) => appends(group).at(-1)?.from) as [NodeId, NodeId]
   assert.notEqual(low, high)

@@ -47,7 +47,10 @@ export class MapDisk implements Disk {
   apply(changes: readonly Change[]): void {
     assert.ok(changes.length <= STORAGE.changes)
     for (const [key, value] of changes) {
-      assert.ok(key.length < STORAGE.keyBytes && Buffer.from(key, 'latin1').toString('latin1') === key, key)
+      assert.ok(
+        key.length < STORAGE.keyBytes && Buffer.from(key, 'latin1').toString('latin1') === key,
+        key
+      )
       assert.ok(value === null || (value.length > 0 && value.length <= STORAGE.valueBytes))
       if (value === null) this.values.delete(key)
       else this.values.set(key, value)
@@ -116,7 +119,8 @@ export class Cluster {
   /** Why the event of a message or an answer fails, if it does. */
   mailFailure: (argument: Uint8Array) => Failure | undefined = () => undefined
   /** All messages that the nodes have sent. */
-  readonly sent: { readonly from: NodeId; readonly to: NodeId; readonly message: GroupMessage }[] = []
+  readonly sent: { readonly from: NodeId; readonly to: NodeId; readonly message: GroupMessage }[] =
+    []
   readonly disks: Map<NodeId, MapDisk>
   readonly #cores = new Map<NodeId, Order>()
   readonly #options: OrderOptions
@@ -166,7 +170,9 @@ export class Cluster {
       indexes: () => this.indexes,
       prove: (_, caller) => caller,
       mayExport: (node) =>
-        !this.isOpen || this.named.includes(node) || (node === self && this.modified.includes(self)),
+        !this.isOpen ||
+        this.named.includes(node) ||
+        (node === self && this.modified.includes(self)),
       run: (event) => this.#later(self, () => this.#run(event)),
       onChange: () => {},
       emit: (effect) => {
@@ -224,7 +230,10 @@ export class Cluster {
 
   /** @param id makes it a retry of an earlier request with this id, if there was one */
   request(node: NodeId, request: ClientRequest, id?: string): ClientResponse {
-    const caller = { id: node, ...(id === undefined ? {} : { attempt: { id, scope: '', elapsedMs: 1 } }) }
+    const caller = {
+      id: node,
+      ...(id === undefined ? {} : { attempt: { id, scope: '', elapsedMs: 1 } })
+    }
     return this.answer(node, (core, done) => core.request(request, caller, done))
   }
 
@@ -241,7 +250,9 @@ export class Cluster {
     assert.ok(body)
     const { groupSet, messages } =
       decodePacket(body) ??
-      assert.fail(`${from} has sent what cannot be read: ${Buffer.from(body).toString('hex', 0, 200)}`)
+      assert.fail(
+        `${from} has sent what cannot be read: ${Buffer.from(body).toString('hex', 0, 200)}`
+      )
     this.groupSet ??= groupSet
     for (const message of messages) this.sent.push({ from, to, message: plainMessage(message) })
     if (!this.isCut(from, to, messages)) this.#later(to, (core) => core.receive(from, body))

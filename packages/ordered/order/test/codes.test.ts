@@ -18,7 +18,12 @@ function group() {
     for (const [key, value] of changes) value === null ? state.delete(key) : state.set(key, value)
     return changes.reduce((sum, [, value]) => sum + (value?.length ?? 0), 0)
   }
-  return { state, change, id: codes.idOf(A), stored: (code: Code) => leader().read(codes.idOf(code)) }
+  return {
+    state,
+    change,
+    id: codes.idOf(A),
+    stored: (code: Code) => leader().read(codes.idOf(code))
+  }
 }
 
 test('a group stores a code for its first object, and removes it with its last', () => {

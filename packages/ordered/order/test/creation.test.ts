@@ -10,7 +10,9 @@ const FIVE = [...'abcde']
 const PUT = { op: 'put', key: orderedKey('k'), value: encodeValue(1) } as const
 
 function groupSets(cluster: Cluster): number {
-  const records = [...cluster.disks.values()].flatMap((disk) => disk.read(GROUP_SET_KEY)?.join() ?? [])
+  const records = [...cluster.disks.values()].flatMap(
+    (disk) => disk.read(GROUP_SET_KEY)?.join() ?? []
+  )
   return new Set(records).size
 }
 
@@ -19,7 +21,8 @@ function put(cluster: Cluster, node: NodeId): string {
   return response.ok ? 'stored' : response.failure.code
 }
 
-const apart = (side: string) => (from: NodeId, to: NodeId) => side.includes(from) !== side.includes(to)
+const apart = (side: string) => (from: NodeId, to: NodeId) =>
+  side.includes(from) !== side.includes(to)
 
 test('the groups are created although the first node has gone, which finds them when it returns', () => {
   const cluster = new Cluster()
@@ -92,7 +95,11 @@ test('rival candidates create one set of groups, under lost messages and restart
       cluster.start(prng.pick(FIVE))
     }
     cluster.isCut = () => false
-    assert.deepEqual([put(cluster, prng.pick(FIVE)), groupSets(cluster)], ['stored', 1], `seed ${seed}`)
+    assert.deepEqual(
+      [put(cluster, prng.pick(FIVE)), groupSets(cluster)],
+      ['stored', 1],
+      `seed ${seed}`
+    )
   }
 })
 

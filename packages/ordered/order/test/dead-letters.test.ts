@@ -19,7 +19,8 @@ function start(options: Partial<OrderOptions> = {}) {
     ask({ kind: 'resend', sends })
     cluster.pass(2_000)
   }
-  const storedBytes = () => cluster.answer<number>('a', (core, done) => done(core.condition.storedBytes))
+  const storedBytes = () =>
+    cluster.answer<number>('a', (core, done) => done(core.condition.storedBytes))
   return { cluster, ask, kept, send, storedBytes }
 }
 
@@ -60,7 +61,9 @@ test('failed sends take a tenth of the storage at most, and one destination disp
     ['rare', 'common3', 'common4', 'common5']
   )
   assert.ok(storedBytes() <= before + 6_000)
-  cluster.at('a', (core) => assert.deepEqual(core.backlog.failed, { webhook: 4, message: 0, answer: 0 }))
+  cluster.at('a', (core) =>
+    assert.deepEqual(core.backlog.failed, { webhook: 4, message: 0, answer: 0 })
+  )
 })
 
 test('an answer is kept when onAnswer is given up, and runs again when it is resent', () => {

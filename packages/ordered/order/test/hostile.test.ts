@@ -20,11 +20,14 @@ test('messages with odd fields do no harm', () => {
     const members = membersOf(cluster)
     const byType = [...Map.groupBy(cluster.sent, ({ message }) => typeOf(message)).values()]
     for (let count = 0; count < 150; count++) {
-      const { from, to, message } = prng.pick(prng.chance(0.5) ? cluster.sent.slice(-20) : prng.pick(byType))
+      const { from, to, message } = prng.pick(
+        prng.chance(0.5) ? cluster.sent.slice(-20) : prng.pick(byType)
+      )
       const odd = oddly(message, prng, members)
       const sender = odd.type === 'raft' ? nodeOf(odd.from) : from
       if (sender !== to) cluster.inject(sender, to, odd)
-      if (prng.chance(0.1)) cluster.at(prng.pick(NODES), (core) => core.request(PUT, { id: to }, () => {}))
+      if (prng.chance(0.1))
+        cluster.at(prng.pick(NODES), (core) => core.request(PUT, { id: to }, () => {}))
       if (prng.chance(0.1)) cluster.pass(prng.pick([100, 2_500]))
       if (prng.chance(0.02)) cluster.start(prng.pick(NODES))
     }
@@ -32,7 +35,10 @@ test('messages with odd fields do no harm', () => {
 })
 
 /** A cluster whose leader, `a`, has stopped; and its last heartbeat to `b`. */
-function withoutLeader(): [Cluster, GroupMessageOf<'raft'> & { readonly rpc: MessageOf<'append'> }] {
+function withoutLeader(): [
+  Cluster,
+  GroupMessageOf<'raft'> & { readonly rpc: MessageOf<'append'> }
+] {
   const cluster = new Cluster()
   cluster.request('a', PUT)
   cluster.pass(1_000)

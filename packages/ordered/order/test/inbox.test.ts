@@ -48,10 +48,14 @@ test('a repeated message gets its first answer, and one that the senders have se
 
 test('the records of many receivers are swept, and their messages still do not run again', () => {
   const { deliver, recordsAt, restart } = start()
-  for (let number = 1; number <= 100; number++) assert.deepEqual(deliver(`k${number}`, number), [number])
+  for (let number = 1; number <= 100; number++)
+    assert.deepEqual(deliver(`k${number}`, number), [number])
   restart()
   assert.ok(recordsAt('a').length <= 9, `${recordsAt('a').length} are left`)
-  assert.deepEqual([deliver('k1', 1), deliver('k100', 100), deliver('k1', 101)], [['TIMEOUT'], [100], [101]])
+  assert.deepEqual(
+    [deliver('k1', 1), deliver('k100', 100), deliver('k1', 101)],
+    [['TIMEOUT'], [100], [101]]
+  )
 })
 
 for (const [damaged, answer] of [

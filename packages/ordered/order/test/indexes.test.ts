@@ -3,7 +3,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type IndexDefinition, indexId, itemOfEntry, spanOfRange } from '@halley/class-model'
-import { encodeValue, type Failure, type NodeId, orderedKey, sha256, stubOf, type Value } from '@halley/model'
+import {
+  encodeValue,
+  type Failure,
+  type NodeId,
+  orderedKey,
+  sha256,
+  stubOf,
+  type Value
+} from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '../src/indexes/format.ts'
 import type { OrderOptions } from '../src/options.ts'
 import { Cluster, NODES, run, withCode } from './cluster.ts'
@@ -31,7 +39,9 @@ function start(options: Partial<OrderOptions> = {}, nodes = NODES) {
       ...more
     })
   const ask = (question: IndexQuestion, node = 'a') =>
-    cluster.answer<IndexAnswer | Failure>(node, (core, done) => core.ask({ kind: 'index', question }, done))
+    cluster.answer<IndexAnswer | Failure>(node, (core, done) =>
+      core.ask({ kind: 'index', question }, done)
+    )
   const answer = (question: IndexQuestion, node = 'a'): IndexAnswer => {
     const found = ask(question, node)
     return 'code' in found ? assert.fail(found.message) : found
@@ -47,7 +57,8 @@ function start(options: Partial<OrderOptions> = {}, nodes = NODES) {
   const leader = (): NodeId =>
     cluster.sent.findLast(({ message }) => message.type === 'raft' && message.rpc.type === 'append')
       ?.from as NodeId
-  const storedBytes = (): number => cluster.answer('a', (core, done) => done(core.condition.storedBytes))
+  const storedBytes = (): number =>
+    cluster.answer('a', (core, done) => done(core.condition.storedBytes))
   const keysAt = (node: NodeId) =>
     [...(cluster.disks.get(node)?.values.keys() ?? [])].filter((key) => /^G.d[XY]/s.test(key))
   declare(true)
@@ -75,7 +86,8 @@ test('a deposed leader that does not know it yet answers no query', () => {
   cluster.paused.add(old)
   assert.ok(put('cy', 0, other).ok)
   // Only the answers to its confirmations reach it.
-  cluster.isCut = (_, to, messages) => to === old && messages.some(({ type }) => type !== 'confirmed')
+  cluster.isCut = (_, to, messages) =>
+    to === old && messages.some(({ type }) => type !== 'confirmed')
   const answers: unknown[] = []
   cluster.at(old, (core) =>
     core.ask({ kind: 'index', question: { op: 'page', id, span, limit: 5 } }, (answer) =>
@@ -97,7 +109,9 @@ test('a deposed leader that does not know it yet answers no query', () => {
   cluster.inject(other, old, { type: 'ask', group: 0, epoch: 0, origin: other, id: 1, query })
   assert.deepEqual(answers, [])
   assert.ok(
-    cluster.sent.every(({ message }) => message.type !== 'answer' || message.result.kind === 'elsewhere')
+    cluster.sent.every(
+      ({ message }) => message.type !== 'answer' || message.result.kind === 'elsewhere'
+    )
   )
   cluster.paused.clear()
   cluster.isCut = () => false
@@ -149,7 +163,9 @@ test('a group counts the versions and the wrong types, and counts again if the c
   const censusKeys = (values: Map<string, Uint8Array>) =>
     [...values].filter(([key]) => /^G.dY.{6}[bc]/s.test(key))
   cluster.pass(5_000)
-  const stale = [...cluster.disks.values()].map(({ values }) => [values, censusKeys(values)] as const)
+  const stale = [...cluster.disks.values()].map(
+    ({ values }) => [values, censusKeys(values)] as const
+  )
   assert.ok(stale.every(([, pairs]) => pairs.length === 3))
   restart()
   assert.ok(put('ann', 'few').ok)

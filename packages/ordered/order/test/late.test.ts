@@ -58,7 +58,10 @@ test('a request that was sent again reports the refusal of full disks, and that 
     core.request({ ...PUT, value: encodeValue('x'.repeat(5_000)) }, { id: 'd' }, done)
   })
   assert.equal(codeOf(response), 'STORAGE_FAILED')
-  assert.deepEqual(!response.ok && response.failure.details, { reason: 'DISK_FULL', outcome: 'unknown' })
+  assert.deepEqual(!response.ok && response.failure.details, {
+    reason: 'DISK_FULL',
+    outcome: 'unknown'
+  })
 })
 
 for (const [readOnly, stopped, node, code] of [
@@ -72,7 +75,8 @@ for (const [readOnly, stopped, node, code] of [
     const cluster = formed()
     for (const one of readOnly) cluster.readOnly.add(one)
     for (const one of stopped) cluster.stop(one)
-    for (const round of [1, 2, 3]) assert.equal(codeOf(cluster.request(node, PUT)), code, `request ${round}`)
+    for (const round of [1, 2, 3])
+      assert.equal(codeOf(cluster.request(node, PUT)), code, `request ${round}`)
   })
 
 for (const isFounded of [true, false])
@@ -80,7 +84,9 @@ for (const isFounded of [true, false])
     const cluster = new Cluster({ quorum: { n: 1, r: 1, w: 1 } }, ['a'])
     const start = (): void => {
       cluster.start('a')
-      cluster.at('a', (core) => Object.assign(core, { creationFacts: { creator: 'a', isAlone: true } }))
+      cluster.at('a', (core) =>
+        Object.assign(core, { creationFacts: { creator: 'a', isAlone: true } })
+      )
     }
     start()
     if (isFounded) assert.ok(cluster.request('a', PUT).ok)

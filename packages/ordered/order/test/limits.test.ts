@@ -31,7 +31,9 @@ const ALONE = { quorum: { n: 1, r: 1, w: 1 } }
 
 function outcomeOf(response: ClientResponse): unknown {
   if (!response.ok) return response.failure.code
-  return response.op === 'get' && response.replies[0] ? decodeValue(response.replies[0].value) : undefined
+  return response.op === 'get' && response.replies[0]
+    ? decodeValue(response.replies[0].value)
+    : undefined
 }
 
 /** Appends an entry that changes the object of PUT, among too many other keys. */
@@ -39,7 +41,13 @@ function appendOversized(disk: MapDisk): void {
   const journal = new Journal(disk)
   const log = new Log(journal, groupKeys(0), ORDER_DEFAULTS)
   const dot = { actor: BORN, counter: 1_000 }
-  const version = { kind: 'value', state: encodeValue('late'), born: BORN, writtenAt: 1, dot } as const
+  const version = {
+    kind: 'value',
+    state: encodeValue('late'),
+    born: BORN,
+    writtenAt: 1,
+    dot
+  } as const
   const others = Array.from({ length: ENTRY_LIMITS.changes }, (_, at): Change => [`z${at}`, null])
   const change: Change = [`${KEYS.object}k`, OBJECT.encode({ codeId: undefined, version })]
   log.append({ term: log.last.term, changes: [...others, change] })
@@ -77,10 +85,14 @@ test('an intact entry that cannot be read is reported, and is kept for a version
   const disk = cluster.disks.get('a') as MapDisk
   appendOversized(disk)
   const key =
-    groupKeys(0).log + numberKey(new Log(new Journal(disk), groupKeys(0), ORDER_DEFAULTS).last.index)
+    groupKeys(0).log +
+    numberKey(new Log(new Journal(disk), groupKeys(0), ORDER_DEFAULTS).last.index)
   const entry = disk.read(key) as Uint8Array
   disk.apply([[key, Uint8Array.of(...entry, 0)]])
-  assert.equal(new Log(new Journal(disk), groupKeys(0), ORDER_DEFAULTS).unreadable, '1 bytes are left over')
+  assert.equal(
+    new Log(new Journal(disk), groupKeys(0), ORDER_DEFAULTS).unreadable,
+    '1 bytes are left over'
+  )
   cluster.start('a')
   assert.equal(cluster.request('a', GET).ok, false)
   disk.apply([[key, entry]])
@@ -144,20 +156,26 @@ test('a failure of any size reaches the origin, and a retry gets it from the rec
     runs++
     event.end({ ok: false, failure })
   }
-  for (const node of ['b', 'b']) assert.equal(outcomeOf(cluster.request(node, PUT, 'once')), 'REFUSED')
+  for (const node of ['b', 'b'])
+    assert.equal(outcomeOf(cluster.request(node, PUT, 'once')), 'REFUSED')
   assert.equal(runs, 1)
 })
 
 test('a request or an answer that its receiver could not read fails at once', () => {
   const cluster = started(new Cluster())
   const caller = { id: 'b', capability: 'x'.repeat(1_000) }
-  const refused = cluster.answer<ClientResponse>('b', (core, done) => core.request(PUT, caller, done))
+  const refused = cluster.answer<ClientResponse>('b', (core, done) =>
+    core.request(PUT, caller, done)
+  )
   assert.equal(outcomeOf(refused), 'REQUEST_INVALID')
   const replies = [{ value: new Uint8Array(2 ** 21), dot: { actor: BORN, counter: 1 } }]
   cluster.run = (event) =>
     event.end({ ok: true, op: 'get', coordinator: 'a', usage: NO_USAGE, context: {}, replies })
   const lost = cluster.request('b', GET)
-  assert.match(lost.ok ? '' : lost.failure.message, /its answer cannot be sent: the value is 2097152/)
+  assert.match(
+    lost.ok ? '' : lost.failure.message,
+    /its answer cannot be sent: the value is 2097152/
+  )
 })
 
 test('the messages of two groups whose numbers end in the same byte each run once', () => {
@@ -165,9 +183,19 @@ test('the messages of two groups whose numbers end in the same byte each run onc
   const cluster = started(new Cluster({ ...ALONE, orderedGroups: groups }, ['a']))
   const deliver = (key: string, group: number, number: number): unknown => {
     const serial = serialOf(number, 0)
-    const letter = { serial, from: 's', isInstance: false, method: 'm', allowance: 0, args: encodeValue([]) }
+    const letter = {
+      serial,
+      from: 's',
+      isInstance: false,
+      method: 'm',
+      allowance: 0,
+      args: encodeValue([])
+    }
     const result = cluster.answer<Delivered | Failure>('a', (core, done) =>
-      core.transport.deliver({ key: orderedKey(key), group, floor: serial, letters: [letter] }, done)
+      core.transport.deliver(
+        { key: orderedKey(key), group, floor: serial, letters: [letter] },
+        done
+      )
     )
     const [answer] = 'code' in result ? [] : result.answers
     return answer?.value && decodeValue(answer.value)
@@ -175,7 +203,9 @@ test('the messages of two groups whose numbers end in the same byte each run onc
   assert.deepEqual([deliver('k', 44, 20), deliver('k', 300, 10), deliver('k', 255, 10)], [1, 2, 3])
   // A stored record of a message from group 300, whose key has only one byte of that number.
   const shared = `${groupKeys(groupOf(orderedKey('old'), groups)).state}${OUTBOX_KEYS.inbox}\x2cold`
-  cluster.disks.get('a')?.apply([[shared, RECEIVED.encode([[serialOf(30, 0), { value: encodeValue(0) }]])]])
+  cluster.disks
+    .get('a')
+    ?.apply([[shared, RECEIVED.encode([[serialOf(30, 0), { value: encodeValue(0) }]])]])
   cluster.start('a')
   cluster.pass(5_000)
   assert.deepEqual([deliver('k', 44, 20), deliver('k', 300, 10)], [1, 2])

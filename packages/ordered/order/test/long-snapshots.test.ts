@@ -12,7 +12,9 @@ test('a snapshot saves nothing of keys that have come and gone, and still shows 
   const cluster = new Cluster()
   const cut = '0'.repeat(16)
   const put = (key: string, value: string | null) =>
-    assert.ok(cluster.request('a', { op: 'put', key: orderedKey(key), value: encodeValue(value) }).ok)
+    assert.ok(
+      cluster.request('a', { op: 'put', key: orderedKey(key), value: encodeValue(value) }).ok
+    )
   // The stand-in for handlers only puts, so the value `null` turns a put into a deletion.
   const remove = (key: string) => put(key, null)
   const { run } = cluster

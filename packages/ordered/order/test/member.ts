@@ -129,7 +129,10 @@ export class Member {
   }
 
   /** These followers say that they have the leader's log up to an index, by default all of it. */
-  acknowledge(followers: readonly MemberId[], index = this.raft.log.last.index): ReturnType<Member['take']> {
+  acknowledge(
+    followers: readonly MemberId[],
+    index = this.raft.log.last.index
+  ): ReturnType<Member['take']> {
     return followers.flatMap((follower) => this.deliver(follower, appended(this.raft.term, index)))
   }
 

@@ -93,7 +93,11 @@ test('a member on a snapshot of its disk elects nobody who lacks a write that a 
       for (let start = 0; start <= starts; start++) for (const node of 'abc') cluster.start(node)
       const got = cluster.request(lagging as string, { op: 'get', key })
       const value = got.ok && got.op === 'get' && got.replies[0]?.value
-      assert.equal(value && decodeValue(value), 'sold', `${rolledBack} is rolled back, and ${lagging} lags`)
+      assert.equal(
+        value && decodeValue(value),
+        'sold',
+        `${rolledBack} is rolled back, and ${lagging} lags`
+      )
     }
 })
 

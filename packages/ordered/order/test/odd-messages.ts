@@ -14,7 +14,14 @@ export const PUT = { op: 'put', key: orderedKey('k'), value: encodeValue('v') } 
 
 /** A webhook of the object `k`, as an export has it. */
 export function savedWebhook(id: string): SavedSend {
-  const sender = { from: 'k', born: '', isInstance: false, wantsAnswer: true, allowance: 1, sentAt: 1 }
+  const sender = {
+    from: 'k',
+    born: '',
+    isInstance: false,
+    wantsAnswer: true,
+    allowance: 1,
+    sentAt: 1
+  }
   const state = { bytes: 1, maxAttempts: 9, attempts: 0, isAnswered: false, error: undefined }
   const envelope = { kind: 'webhook', to: 'shop', method: 'GET', ...sender, ...state } as const
   return { id, envelope, content: encodeValue({ path: '' }) }
@@ -31,7 +38,10 @@ export function savedRequests(): SavedSend[] {
     context: encodeValue(1)
   } as const
   const answer = { value: encodeValue({ head: { status: 200, statusText: '', headers }, body }) }
-  return [waiting, { ...waiting, id: 'msg_5', envelope: { ...waiting.envelope, isAnswered: true }, answer }]
+  return [
+    waiting,
+    { ...waiting, id: 'msg_5', envelope: { ...waiting.envelope, isAnswered: true }, answer }
+  ]
 }
 
 /** A cluster whose nodes have sent each other every type of message. */
@@ -54,7 +64,16 @@ export function busyCluster(): Cluster {
   cluster.answer('b', (core, done) => core.transport.deliver(delivery, done))
   const cut = 'c'.repeat(16)
   const queries: Query<
-    'step' | 'sends' | 'received' | 'resend' | 'cancel' | 'dead' | 'keep' | 'revive' | 'discard' | 'traffic'
+    | 'step'
+    | 'sends'
+    | 'received'
+    | 'resend'
+    | 'cancel'
+    | 'dead'
+    | 'keep'
+    | 'revive'
+    | 'discard'
+    | 'traffic'
   >[] = [
     { kind: 'resend', sends: [savedWebhook('msg_1'), ...savedRequests()] },
     ...(['paused', 'marked', 'kept'] as const).map(
@@ -72,7 +91,8 @@ export function busyCluster(): Cluster {
     { kind: 'sends', cut },
     { kind: 'received', key: PUT.key, senders: 0, cut }
   ]
-  for (const query of queries) cluster.answer('b', (core, done) => core.ask({ ...query, group: 0 }, done))
+  for (const query of queries)
+    cluster.answer('b', (core, done) => core.ask({ ...query, group: 0 }, done))
   const named = { key: PUT.key, id: 'i'.repeat(16) }
   const announcement = {
     stream: 's',
@@ -85,7 +105,8 @@ export function busyCluster(): Cluster {
     { kind: 'announce', gateway: 'b', ...announcement },
     { kind: 'connections', key: PUT.key }
   ]
-  for (const query of ofRooms) cluster.answer('b', (core, done) => core.ask({ ...query, group: 0 }, done))
+  for (const query of ofRooms)
+    cluster.answer('b', (core, done) => core.ask({ ...query, group: 0 }, done))
   const [id, span] = ['d'.repeat(16), { after: '', before: '\xff', reverse: false }]
   const questions: IndexQuestion[] = [
     { op: 'page', id, span, limit: 5, spans: [{ after: 'a', before: 'b' }] },
@@ -107,7 +128,14 @@ export function busyCluster(): Cluster {
     { type: 'recover', group: 0, epoch: 1 },
     { type: 'release', group: 0, epoch: 0, round: 1 },
     { type: 'find', group: 0, epoch: 0, creates: false, stray: { member, term: 1 } },
-    { type: 'raft', group: 0, epoch: 0, from: member, to: member, rpc: { type: 'campaign', term: 1 } }
+    {
+      type: 'raft',
+      group: 0,
+      epoch: 0,
+      from: member,
+      to: member,
+      rpc: { type: 'campaign', term: 1 }
+    }
   ]
   for (const message of rare) cluster.sent.push({ from: 'c', to: 'a', message })
   return cluster
@@ -129,7 +157,14 @@ function roomMessages(named: { readonly key: Key; readonly id: string }): GroupM
     { type: 'left', ...named, reason: 'disconnected', message: 'bye' }
   ] as const
   const peers = [{ key, isFirst: true, changes: [{ id, presence: PUT.value, identity }] }]
-  const stored = { gateway: 'c', address: '::1', joinedAt: 1, isListed: true, message: 'bye', ...identity }
+  const stored = {
+    gateway: 'c',
+    address: '::1',
+    joinedAt: 1,
+    isListed: true,
+    message: 'bye',
+    ...identity
+  }
   const connections = [{ ...stored, id, presence: PUT.value }]
   return [
     {
@@ -153,7 +188,8 @@ export function typeOf(message: GroupMessage): string {
 
 /** Keys and values that the state should not hold, though each has the right format. */
 export function oddChange(prng: Prng): Change {
-  const number = (): number => prng.pick([0, 1, 2 ** 47, HIGHEST, HIGHEST + 2, Number.MAX_SAFE_INTEGER])
+  const number = (): number =>
+    prng.pick([0, 1, 2 ** 47, HIGHEST, HIGHEST + 2, Number.MAX_SAFE_INTEGER])
   const time = numberKey(prng.pick([0, 1, 2 ** 47, 2 ** 48 - 1]))
   const version = {
     kind: 'value',
@@ -183,13 +219,19 @@ export function oddly(message: GroupMessage, prng: Prng, members: readonly strin
       return value
     // The changes of a room's peers are no changes of keys.
     if ((name === 'changes' && message.type === 'raft') || name === 'pairs')
-      return isOdd ? [oddChange(prng), oddChange(prng)].filter(([, bytes]) => bytes !== null) : value
+      return isOdd
+        ? [oddChange(prng), oddChange(prng)].filter(([, bytes]) => bytes !== null)
+        : value
     if (Array.isArray(value)) {
       const items = value.map((item) => vary(item, ''))
-      return isOdd ? prng.pick([[], items.slice(1), [...items, ...items], items.toReversed()]) : items
+      return isOdd
+        ? prng.pick([[], items.slice(1), [...items, ...items], items.toReversed()])
+        : items
     }
     if (typeof value === 'object' && value !== null)
-      return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, vary(field, key)]))
+      return Object.fromEntries(
+        Object.entries(value).map(([key, field]) => [key, vary(field, key)])
+      )
     if (!isOdd) return value
     if (typeof value === 'boolean') return name === 'isForming' || !value
     if (typeof value === 'number')

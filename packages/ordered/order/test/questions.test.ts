@@ -7,7 +7,14 @@ import type { AnswerTo, Question } from '../src/questions.ts'
 import { Cluster } from './cluster.ts'
 import { PUT } from './odd-messages.ts'
 
-const LIST = { kind: 'list', group: 0, prefix: '', after: '', limit: 5, withRecords: false } as const
+const LIST = {
+  kind: 'list',
+  group: 0,
+  prefix: '',
+  after: '',
+  limit: 5,
+  withRecords: false
+} as const
 
 function ask<Asked extends Question>(cluster: Cluster, node: string, question: Asked) {
   return cluster.answer<AnswerTo<Asked> | Failure>(node, (core, done) => core.ask(question, done))
@@ -21,7 +28,9 @@ function started(groups = 1): Cluster {
 }
 
 const questionsSent = ({ sent }: Cluster, kind: Question['kind']) =>
-  sent.flatMap(({ message }) => (message.type === 'ask' && message.query.kind === kind ? message : []))
+  sent.flatMap(({ message }) =>
+    message.type === 'ask' && message.query.kind === kind ? message : []
+  )
 
 test('a question goes to the group of its key, or else to the group that it names', () => {
   const cluster = started(4)
@@ -36,7 +45,8 @@ test('a question goes to the group of its key, or else to the group that it name
     })
     assert.ok('objects' in ask(cluster, node, { ...LIST, group: other }))
   }
-  const groupsOf = (kind: Question['kind']) => new Set(questionsSent(cluster, kind).map(({ group }) => group))
+  const groupsOf = (kind: Question['kind']) =>
+    new Set(questionsSent(cluster, kind).map(({ group }) => group))
   assert.deepEqual([groupsOf('connections'), groupsOf('list')], [new Set([own]), new Set([other])])
 })
 
@@ -47,7 +57,14 @@ test('the answer to another question is a failure', () => {
   cluster.at('b', (core) => core.ask(LIST, (answer) => answers.push(answer)))
   cluster.pass(100)
   const { group, epoch, origin, id } = questionsSent(cluster, 'list')[0] ?? assert.fail()
-  cluster.inject('a', 'b', { type: 'answer', group, epoch, origin, id, result: { kind: 'count', count: 1 } })
+  cluster.inject('a', 'b', {
+    type: 'answer',
+    group,
+    epoch,
+    origin,
+    id,
+    result: { kind: 'count', count: 1 }
+  })
   assert.deepEqual(answers, [
     { code: 'TIMEOUT', message: 'the leader gave the answer to another question (count)' }
   ])

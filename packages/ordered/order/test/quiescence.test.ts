@@ -45,7 +45,9 @@ test('a silent leader is replaced without any request', () => {
   const before = cluster.sent.length
   cluster.pass(restMs + 3_000)
   assert.ok(
-    cluster.sent.slice(before).some(({ message }) => message.type === 'raft' && message.rpc.type === 'append')
+    cluster.sent
+      .slice(before)
+      .some(({ message }) => message.type === 'raft' && message.rpc.type === 'append')
   )
 })
 

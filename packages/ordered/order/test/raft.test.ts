@@ -23,7 +23,12 @@ function settledLeader(): Member {
 describe('persistent state is durable before the answer', () => {
   for (const [what, message, answer, durable] of [
     ['a vote', vote(2, [1, 1]), voted(2, true), { term: 2, votedFor: B, log: [1] }],
-    ['a vote in the current term', vote(1, [1, 1]), voted(1, true), { term: 1, votedFor: B, log: [1] }],
+    [
+      'a vote in the current term',
+      vote(1, [1, 1]),
+      voted(1, true),
+      { term: 1, votedFor: B, log: [1] }
+    ],
     ['the term of a refusal', vote(2, [0, 0]), voted(2, false), { term: 2, log: [1] }],
     ['the term of a heartbeat', append(2, [1, 1]), appended(2, 1), { term: 2, log: [1] }],
     ['new entries', append(1, [1, 1], [1, 1]), appended(1, 3), { term: 1, log: [1, 1, 1] }],
@@ -93,7 +98,9 @@ describe('RequestVote', () => {
         assert.deepEqual(member.deliver(B, vote(1, [0, 0])), [to(B, voted(1, true))])
         between(member)
         member.sync()
-        assert.deepEqual(member.deliver(C, vote(1, [0, 0], ballot)), [to(C, voted(1, false, ballot))])
+        assert.deepEqual(member.deliver(C, vote(1, [0, 0], ballot)), [
+          to(C, voted(1, false, ballot))
+        ])
         assert.deepEqual(member.deliver(B, vote(1, [0, 0])), [to(B, voted(1, true))])
         assert.deepEqual(member.deliver(C, vote(2, [0, 0])), [to(C, voted(2, true))])
       })
@@ -101,7 +108,10 @@ describe('RequestVote', () => {
   it('is refused to a second candidate while the first vote is being written', () => {
     const member = new Member()
     member.raft.receive(B, vote(1, [0, 0]))
-    assert.deepEqual(member.deliver(C, vote(1, [0, 0])), [to(B, voted(1, true)), to(C, voted(1, false))])
+    assert.deepEqual(member.deliver(C, vote(1, [0, 0])), [
+      to(B, voted(1, true)),
+      to(C, voted(1, false))
+    ])
   })
 
   it('is refused by a candidate of the same term', () => {
@@ -120,14 +130,50 @@ describe('AppendEntries', () => {
   for (const [what, request, answer, log, commit] of [
     ['is refused in an earlier term', append(2, [3, 2], [2], 4), mismatch(0, 0, 0), [1, 2, 2], 0],
     ['is refused after a gap', append(3, [4, 3], [3], 5), mismatch(4, 3), [1, 2, 2], 0],
-    ['is refused after an entry of another term', append(3, [3, 3], [3], 4), mismatch(3, 0), [1, 2, 2], 0],
+    [
+      'is refused after an entry of another term',
+      append(3, [3, 3], [3], 4),
+      mismatch(3, 0),
+      [1, 2, 2],
+      0
+    ],
     ['appends new entries', append(3, [3, 2], [3, 3]), appended(3, 5), [1, 2, 2, 3, 3], 0],
-    ['skips entries that the log has', append(3, [1, 1], [2, 2, 3]), appended(3, 4), [1, 2, 2, 3], 0],
-    ['removes a conflicting entry and all after it', append(3, [1, 1], [3]), appended(3, 2), [1, 3], 0],
+    [
+      'skips entries that the log has',
+      append(3, [1, 1], [2, 2, 3]),
+      appended(3, 4),
+      [1, 2, 2, 3],
+      0
+    ],
+    [
+      'removes a conflicting entry and all after it',
+      append(3, [1, 1], [3]),
+      appended(3, 2),
+      [1, 3],
+      0
+    ],
     ['removes nothing without a conflict', append(3, [0, 0], [1]), appended(3, 1), [1, 2, 2], 0],
-    ['commits up to the leader’s commit index', append(3, [3, 2], [], 2), appended(3, 3), [1, 2, 2], 2],
-    ['commits no further than its entries', append(3, [3, 2], [3], 9), appended(3, 4), [1, 2, 2, 3], 4],
-    ['commits no entry that it has not matched', append(3, [1, 1], [], 3), appended(3, 1), [1, 2, 2], 1]
+    [
+      'commits up to the leader’s commit index',
+      append(3, [3, 2], [], 2),
+      appended(3, 3),
+      [1, 2, 2],
+      2
+    ],
+    [
+      'commits no further than its entries',
+      append(3, [3, 2], [3], 9),
+      appended(3, 4),
+      [1, 2, 2, 3],
+      4
+    ],
+    [
+      'commits no entry that it has not matched',
+      append(3, [1, 1], [], 3),
+      appended(3, 1),
+      [1, 2, 2],
+      1
+    ]
   ] as const)
     it(what, () => {
       const member = new Member({ term: 3, log: [1, 2, 2] })
@@ -147,7 +193,10 @@ describe('AppendEntries', () => {
 describe('all members', () => {
   it('apply the committed entries in order, and no others', () => {
     const member = new Member()
-    const entries = [1, 2, 3].map((value) => ({ term: 1, changes: [['k', Uint8Array.of(value)] as const] }))
+    const entries = [1, 2, 3].map((value) => ({
+      term: 1,
+      changes: [['k', Uint8Array.of(value)] as const]
+    }))
     member.deliver(B, { ...append(1, [0, 0], [], 2), entries })
     member.raft.beat(false)
     member.sync()
@@ -342,7 +391,8 @@ describe('a leader', () => {
       const member = new Member({ log: [1, 1], voters: [A, B, C, D, E] }).elect([B, C])
       member.leader.append([])
       member.leader.append([])
-      for (const [at, match] of matches.entries()) member.acknowledge([B, C, D, E].slice(at, at + 1), match)
+      for (const [at, match] of matches.entries())
+        member.acknowledge([B, C, D, E].slice(at, at + 1), match)
       assert.equal(member.raft.commit, commit)
     })
 
@@ -369,7 +419,10 @@ describe('pre-vote (9.6)', () => {
     const member = new Member({ log: [1] })
     for (let count = 0; count < 3; count++) {
       member.timeOut()
-      assert.deepEqual(member.sync(), [to(B, vote(2, [1, 1], 'pre')), to(C, vote(2, [1, 1], 'pre'))])
+      assert.deepEqual(member.sync(), [
+        to(B, vote(2, [1, 1], 'pre')),
+        to(C, vote(2, [1, 1], 'pre'))
+      ])
       member.deliver(B, voted(1, false, 'pre'))
     }
     assert.deepEqual(member.durable, { term: 1, votedFor: undefined, log: [1] })
@@ -534,7 +587,12 @@ describe('a message that no correct member sends is dropped and counted', () => 
     ['entries whose terms fall', follower, B, append(3, [2, 2], [3, 2])],
     ['an entry in place of a committed one', follower, C, append(3, [1, 1], [3])],
     ['an entry after another than the committed one', follower, C, append(3, [2, 3], [3])],
-    ['a snapshot that ends with another than the committed entry', follower, C, snapshot(3, [2, 3])],
+    [
+      'a snapshot that ends with another than the committed entry',
+      follower,
+      C,
+      snapshot(3, [2, 3])
+    ],
     ['a snapshot of a later term than its leader’s', follower, B, snapshot(2, [9, 3])],
     ['a candidate’s log of a later term than its own', follower, C, vote(3, [9, 4], 'transfer')],
     ['a message in the member’s own name', follower, A, append(3, [2, 2], [3])],

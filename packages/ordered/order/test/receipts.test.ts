@@ -16,12 +16,17 @@ function menu() {
   cluster.run = (event) => {
     const replies = [{ value: method.answer, dot: { actor: BORN, counter: 1 } }]
     const usage = { ...NO_USAGE, instructions: 1 }
-    const end = (): void => event.end({ ok: true, op: 'get', coordinator: 'a', usage, context: {}, replies })
+    const end = (): void =>
+      event.end({ ok: true, op: 'get', coordinator: 'a', usage, context: {}, replies })
     run(altered(event, { request: method.writes ? PUT : event.request, end }))
   }
   const call = (id: string, address = '10.0.0.1'): ClientResponse =>
     cluster.answer('b', (core, done) =>
-      core.request({ op: 'get', key: PUT.key }, { id: 'b', address, attempt: { id, scope: '' } }, done)
+      core.request(
+        { op: 'get', key: PUT.key },
+        { id: 'b', address, attempt: { id, scope: '' } },
+        done
+      )
     )
   const revision = (): unknown => {
     cluster.run = run
@@ -30,7 +35,9 @@ function menu() {
   }
   const receiptBytes = (): number => {
     cluster.pass(2_000)
-    const receipts = [...(cluster.disks.get('b')?.values ?? [])].filter(([key]) => key.startsWith('G\0dr'))
+    const receipts = [...(cluster.disks.get('b')?.values ?? [])].filter(([key]) =>
+      key.startsWith('G\0dr')
+    )
     return receipts.reduce((sum, [, value]) => sum + value.length, 0)
   }
   return { cluster, method, call, revision, receiptBytes }

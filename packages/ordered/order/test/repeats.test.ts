@@ -22,7 +22,9 @@ test('the repeats of 230 requests leave room for others', () => {
   const { cluster, answers, send } = formed()
   // The followers answer heartbeats, but get no entries.
   cluster.isCut = (_from, _to, messages) =>
-    messages.some((one) => one.type === 'raft' && one.rpc.type === 'append' && one.rpc.entries.length > 0)
+    messages.some(
+      (one) => one.type === 'raft' && one.rpc.type === 'append' && one.rpc.entries.length > 0
+    )
   for (const node of NODES) for (let call = 0; call < 230; call++) send(node, `call ${call}`)
   cluster.pass(4_000)
   send('a', 'another')

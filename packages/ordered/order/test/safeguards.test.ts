@@ -31,7 +31,9 @@ function start(stored = new Map<string, Uint8Array>()) {
     disk: {
       read: (key) => stored.get(key),
       scan: ({ after, before }) =>
-        [...stored].filter(([key]) => key > after && key < before).sort(([a], [b]) => (a < b ? -1 : 1))
+        [...stored]
+          .filter(([key]) => key > after && key < before)
+          .sort(([a], [b]) => (a < b ? -1 : 1))
     },
     placement: {
       list: (_, found) => found(['self', 'peer']),
@@ -57,7 +59,8 @@ function start(stored = new Map<string, Uint8Array>()) {
   const sync = (): void => {
     order.flush()
     for (let changes = writes.shift(); changes !== undefined; changes = writes.shift()) {
-      for (const [key, value] of changes) value === null ? stored.delete(key) : stored.set(key, value)
+      for (const [key, value] of changes)
+        value === null ? stored.delete(key) : stored.set(key, value)
       order.written()
       order.flush()
     }
@@ -104,7 +107,13 @@ function start(stored = new Map<string, Uint8Array>()) {
 
 function append(to: string, term: number): GroupMessage {
   const entries = [{ term, changes: [] }]
-  const progress = { previous: { index: 0, term: 0 }, commit: 0, shared: 0, round: 1, pace: 'busy' as const }
+  const progress = {
+    previous: { index: 0, term: 0 },
+    commit: 0,
+    shared: 0,
+    round: 1,
+    pace: 'busy' as const
+  }
   return {
     ...AT,
     type: 'raft',

@@ -28,19 +28,26 @@ function counter(nodes = NODES) {
     const value = encodeValue([++method.count, new Uint8Array(method.padding)])
     const replies = [{ value, dot: { actor: BORN, counter: 1 } }]
     const usage = { ...NO_USAGE, instructions: 1 }
-    const end = (): void => event.end({ ok: true, op: 'get', coordinator: 'a', usage, context: {}, replies })
+    const end = (): void =>
+      event.end({ ok: true, op: 'get', coordinator: 'a', usage, context: {}, replies })
     run(altered(event, { request: PUT, end }))
   }
   const send = (caller: Partial<Caller>): ClientResponse =>
     cluster.answer(via, (core, done) =>
       core.request({ op: 'get', key: PUT.key }, { id: via, ...caller }, done)
     )
-  const call = (id: string, more: Partial<Attempt> = {}, caller: Partial<Caller> = {}): ClientResponse =>
+  const call = (
+    id: string,
+    more: Partial<Attempt> = {},
+    caller: Partial<Caller> = {}
+  ): ClientResponse =>
     send({ address: '10.0.0.1', ...caller, attempt: { id, scope: '', elapsedMs: 0, ...more } })
   const retry = (id: string, ms = 1): ClientResponse => call(id, { elapsedMs: ms })
   const stored = (): string[] => {
     cluster.pass(2_000)
-    return [...(cluster.disks.get(via)?.values.keys() ?? [])].filter((key) => key.startsWith('G\0dr'))
+    return [...(cluster.disks.get(via)?.values.keys() ?? [])].filter((key) =>
+      key.startsWith('G\0dr')
+    )
   }
   const restart = (): void => {
     for (const node of nodes) cluster.start(node)
@@ -78,7 +85,8 @@ test('requests without an id leave one stored answer', () => {
   const { send, stored } = counter()
   send({})
   const before = stored().length
-  for (let count = 0; count < 50; count++) assert.equal(outcomeOf(send({ user: `user ${count}` })), 'ok')
+  for (let count = 0; count < 50; count++)
+    assert.equal(outcomeOf(send({ user: `user ${count}` })), 'ok')
   assert.equal(stored().length, before + 1)
 })
 
@@ -118,7 +126,12 @@ test('a call runs only after its predecessor, whether that is numbered or not', 
   assert.equal(outcomeOf(call(second, { after: first })), 'PRECONDITION_FAILED')
   assert.equal(outcomeOf(call(first, { after: 'plain' })), 'PRECONDITION_FAILED')
   const answers = [call('plain'), call(first, { after: 'plain' }), call(second, { after: first })]
-  assert.deepEqual([...answers, call('last', { after: second })].map(outcomeOf), ['ok', 'ok', 'ok', 'ok'])
+  assert.deepEqual([...answers, call('last', { after: second })].map(outcomeOf), [
+    'ok',
+    'ok',
+    'ok',
+    'ok'
+  ])
 })
 
 test('a session whose mark never moves continues with receipts, and none of its calls runs twice', () => {

@@ -46,7 +46,9 @@ test('only a member of a group delivers messages in the name of its objects', ()
   /** Whether an object of group 0 runs the message. */
   const isRun = (node: NodeId, group: number, from: string): boolean => {
     const [before, serial] = [runs, serialOf(++serials, 0)]
-    const letters = [{ serial, from, isInstance: true, method: 'pay', allowance: 0, args: encodeValue([]) }]
+    const letters = [
+      { serial, from, isInstance: true, method: 'pay', allowance: 0, args: encodeValue([]) }
+    ]
     const delivery = { key: orderedKey(nameIn(0)), group, floor: serial, letters }
     cluster.answer(node, (core, done) => core.transport.deliver(delivery, done))
     return runs > before
@@ -135,7 +137,10 @@ test('a stranger can neither pause a group, nor end the pause of a member', (t) 
   assert.equal(isPaused(), true)
   assert.equal(step(member, 'importing', 0), 1)
   assert.equal(isPaused(), false)
-  assert.ok(step('x', 'paused', 0, '0000010000000000') >= 2 ** 40, 'an import still raises the revisions')
+  assert.ok(
+    step('x', 'paused', 0, '0000010000000000') >= 2 ** 40,
+    'an import still raises the revisions'
+  )
 })
 
 test('a stranger cannot make a request in the name of an object, nor end a connection', () => {

@@ -9,9 +9,14 @@ const RECEIPTS = 2_000
 const MINUTE = 60_000
 
 test('receipts that expire together in several groups are removed one entry at a time, without waiting for heartbeats', (t) => {
-  const cluster = new Cluster({ orderedGroups: 4, receiptMs: MINUTE, quorum: { n: 1, r: 1, w: 1 } }, ['a'])
+  const cluster = new Cluster(
+    { orderedGroups: 4, receiptMs: MINUTE, quorum: { n: 1, r: 1, w: 1 } },
+    ['a']
+  )
   for (let count = 0; count < RECEIPTS; count++)
-    assert.ok(cluster.request('a', { ...PUT, key: orderedKey(`key-${count % 40}`) }, `id-${count}`).ok)
+    assert.ok(
+      cluster.request('a', { ...PUT, key: orderedKey(`key-${count % 40}`) }, `id-${count}`).ok
+    )
   cluster.pass(2_000)
   const disk = cluster.disks.get('a') as MapDisk
   const receipts = (): number =>

@@ -23,7 +23,9 @@ function sendTwice(cluster: Cluster, prepare: () => void): void {
     for (const node of NODES) cluster.start(node)
     prepare()
     assert.ok(cluster.request('a', { ...PUT, key: SENDER }).ok)
-    const page = cluster.answer<unknown>('a', (core, done) => core.ask({ group: 0, kind: 'sends' }, done))
+    const page = cluster.answer<unknown>('a', (core, done) =>
+      core.ask({ group: 0, kind: 'sends' }, done)
+    )
     return (page as ResultOf<'sends'>).sends[0] ?? assert.fail()
   })
   assert.equal(first?.serial, second?.serial)

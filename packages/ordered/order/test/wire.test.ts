@@ -17,7 +17,9 @@ const bytesOf = (message: GroupMessage): Uint8Array =>
   encodePackets({ groupSet, messages: [message] })[0] as Uint8Array
 /** Without the fields that are undefined. */
 const plain = (value: unknown): unknown =>
-  JSON.parse(JSON.stringify(value, (_, field) => (field?.type === 'Buffer' ? { ...field.data } : field)))
+  JSON.parse(
+    JSON.stringify(value, (_, field) => (field?.type === 'Buffer' ? { ...field.data } : field))
+  )
 
 test('the samples have every type of message', () => {
   const raft = 'append appended campaign installed mismatch snapshot vote voted'
@@ -57,7 +59,13 @@ test('many messages are split into packets, and keep their order', () => {
 })
 
 test('a text that is no UTF-8 is refused if it could not be passed on', () => {
-  const query = { kind: 'list', prefix: 'x'.repeat(1_024), after: '', limit: 1, withRecords: false } as const
+  const query = {
+    kind: 'list',
+    prefix: 'x'.repeat(1_024),
+    after: '',
+    limit: 1,
+    withRecords: false
+  } as const
   const bytes = Buffer.from(bytesOf({ type: 'ask', group: 0, epoch: 0, origin: 'c', id: 1, query }))
   assert.ok(decodePacket(bytes))
   // It would be read as U+FFFD, which takes three bytes.

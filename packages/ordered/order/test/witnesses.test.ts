@@ -24,17 +24,25 @@ function started(isOpen: boolean): Cluster {
 
 function answerIn(response: ClientResponse | undefined): unknown {
   if (!response?.ok) return response?.failure.code
-  return response.op === 'get' && response.replies[0] ? decodeValue(response.replies[0].value) : 'not found'
+  return response.op === 'get' && response.replies[0]
+    ? decodeValue(response.replies[0].value)
+    : 'not found'
 }
 
 /** What any node is told when it asks. */
 function memberAt(cluster: Cluster, node: NodeId): string {
-  const { message } = cluster.sent.findLast(({ from, message }) => from === node && message.type === 'raft')!
+  const { message } = cluster.sent.findLast(
+    ({ from, message }) => from === node && message.type === 'raft'
+  )!
   return (message as GroupMessage & { type: 'raft' }).from
 }
 
 /** The liar repeats its messages, for longer than any node waits for witnesses. */
-function insist(cluster: Cluster, nodes: readonly NodeId[], lie: (to: NodeId) => GroupMessageBody): void {
+function insist(
+  cluster: Cluster,
+  nodes: readonly NodeId[],
+  lie: (to: NodeId) => GroupMessageBody
+): void {
   const lies = nodes.map((to) => [to, { group: 0, epoch: 0, ...lie(to) }] as const)
   for (let times = 0; times < 30; times++) {
     for (const [to, message] of lies) cluster.inject('x', to, message)
@@ -71,7 +79,11 @@ const ATTACKS: Record<string, (cluster: Cluster) => void> = {
     for (const node of 'ab') cluster.start(node)
   },
   'dismiss the members': (cluster) =>
-    insist(cluster, NODES, (node) => ({ type: 'dismiss', member: memberAt(cluster, node), term: FAR.term })),
+    insist(cluster, NODES, (node) => ({
+      type: 'dismiss',
+      member: memberAt(cluster, node),
+      term: FAR.term
+    })),
   'announce a later epoch': (cluster) =>
     insist(cluster, NODES, () => ({ type: 'find', creates: false, epoch: 7 })),
   'pose as the leader': (cluster) => {
@@ -99,7 +111,11 @@ test('it cannot depose the leader, nor begin a recovery during an election', () 
   const isVote = (message: GroupMessage) => message.type === 'raft' && message.rpc.type === 'vote'
   const votes = count(isVote)
   insist(cluster, NODES, () => ({ type: 'invite', term: FAR.term }))
-  insist(cluster, NODES, () => ({ type: 'find', creates: false, stray: { member: LIAR, term: FAR.term } }))
+  insist(cluster, NODES, () => ({
+    type: 'find',
+    creates: false,
+    stray: { member: LIAR, term: FAR.term }
+  }))
   assert.equal(count(isVote), votes)
   cluster.stop('a')
   insist(cluster, ['b', 'c'], () => ({ type: 'recover', epoch: 7 }))
@@ -111,7 +127,8 @@ test('it cannot depose the leader, nor begin a recovery during an election', () 
 
 test('it cannot recover a group in a partition, as a member can', () => {
   const cluster = started(true)
-  const isRecovered = () => cluster.sent.some(({ from, message }) => from === 'c' && message.epoch > 0)
+  const isRecovered = () =>
+    cluster.sent.some(({ from, message }) => from === 'c' && message.epoch > 0)
   for (const node of 'ab') cluster.stop(node)
   insist(cluster, ['c'], () => ({ type: 'recover', epoch: 7 }))
   assert.equal(isRecovered(), false)
@@ -158,7 +175,11 @@ test('while all members are down, it takes a modified node near the group to beg
 const FOUR = { quorum: { n: 4, r: 3, w: 3 } }
 
 /** The only voter, a, is lost before its learners have votes. Of these, b and c have its log, and y has nothing. */
-function withOnlyLearners(cluster: Cluster, begin: () => void, named = ['x']): GroupView | undefined {
+function withOnlyLearners(
+  cluster: Cluster,
+  begin: () => void,
+  named = ['x']
+): GroupView | undefined {
   cluster.listOf = () => [...'abcyx']
   cluster.isCut = (_, to, messages) => to === 'y' && messages.some(({ type }) => type === 'raft')
   begin()
@@ -229,9 +250,16 @@ test('it cannot answer a query that was sent to another node', () => {
   assert.ok(answered.ok && answered.op === 'get')
   const answers: ClientResponse[] = []
   cluster.isCut = (from) => from === 'd'
-  cluster.at('d', (core) => core.request(GET, { id: 'd' }, (response) => void answers.push(response)))
-  const { id } = cluster.sent.findLast(({ message }) => message.type === 'ask')!.message as { id: number }
-  const response = { ...answered, replies: [{ ...answered.replies[0]!, value: encodeValue('forged') }] }
+  cluster.at('d', (core) =>
+    core.request(GET, { id: 'd' }, (response) => void answers.push(response))
+  )
+  const { id } = cluster.sent.findLast(({ message }) => message.type === 'ask')!.message as {
+    id: number
+  }
+  const response = {
+    ...answered,
+    replies: [{ ...answered.replies[0]!, value: encodeValue('forged') }]
+  }
   const result = { kind: 'response', response, isRecorded: false } as const
   cluster.inject('x', 'd', { type: 'answer', group: 0, epoch: 0, origin: 'd', id, result })
   cluster.isCut = () => false

@@ -8,7 +8,8 @@ import { CodedError, ModelError } from '@halley/model'
  */
 export const CLI_ERRORS = {
   NODE_UNREACHABLE: {
-    means: 'nothing answers at the address given with `--node`, or only a proxy; details: node, status',
+    means:
+      'nothing answers at the address given with `--node`, or only a proxy; details: node, status',
     advice: 'Start a node with `halley start`, or name another one with `--node`.',
     retry: true
   },
@@ -17,7 +18,8 @@ export const CLI_ERRORS = {
     advice: 'Name the HTTP address of a node, as `halley start` prints it.'
   },
   FILE_INVALID: {
-    means: 'a file given as an argument is too large, empty, cut off, or not text; details: file, line',
+    means:
+      'a file given as an argument is too large, empty, cut off, or not text; details: file, line',
     advice: 'The message says which. Save text as UTF-8.'
   },
   FILE_UNWRITABLE: {
@@ -58,12 +60,14 @@ export const CLI_ERRORS = {
     retry: true
   },
   NETWORK_SILENT: {
-    means: 'no node answered at the address where `halley lab crawl` was to start; details: bootstrap',
+    means:
+      'no node answered at the address where `halley lab crawl` was to start; details: bootstrap',
     advice: 'Check the address, and whether the node is up and can be reached from here.',
     retry: true
   },
   OBJECT_FOREIGN: {
-    means: 'a key given to `halley lab watch` holds another object, and nothing was changed; details: key',
+    means:
+      'a key given to `halley lab watch` holds another object, and nothing was changed; details: key',
     advice: 'Choose another key.'
   },
   EXPORT_INCOMPLETE: {
@@ -97,7 +101,8 @@ export const CLI_ERRORS = {
     retry: true
   },
   KEY_ABSENT: {
-    means: 'a key that `halley import` or `halley restore` was to bring back is not there; details: key',
+    means:
+      'a key that `halley import` or `halley restore` was to bring back is not there; details: key',
     advice: 'Check its spelling, or try an older backup.'
   },
   SAVE_ABSENT: {
@@ -121,7 +126,8 @@ export const CLI_ERRORS = {
     retry: true
   },
   STOP_UNSAFE: {
-    means: 'no further node may be stopped now, says `halley health --before-stop`; details: reasons',
+    means:
+      'no further node may be stopped now, says `halley health --before-stop`; details: reasons',
     advice: 'Wait until the copies are repaired, and ask again. The message says what is missing.',
     retry: true
   },

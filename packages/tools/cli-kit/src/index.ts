@@ -25,6 +25,11 @@ export { readWebhooks, webhooksOption } from './input/webhooks.ts'
 export { explain } from './output/explain.ts'
 export * from './output/print.ts'
 export * from './output/terminal.ts'
-export { fileSettings, nodeSettingsOption, settingsSchema, withSettings } from './settings/settings.ts'
+export {
+  fileSettings,
+  nodeSettingsOption,
+  settingsSchema,
+  withSettings
+} from './settings/settings.ts'
 export { clientVariableFaults, ENVIRONMENT, variableFaults } from './settings/variables.ts'
 export { type StopRequest, stopRequest } from './stop-request.ts'

@@ -34,7 +34,10 @@ test('the origin of a page is what its browser sends', () => {
   for (const [typed, origins] of [
     ['https://app.example', ['https://app.example']],
     [' HTTPS://App.example:443/ ', ['https://app.example']],
-    ['http://localhost:5173, http://127.0.0.1:5173', ['http://localhost:5173', 'http://127.0.0.1:5173']],
+    [
+      'http://localhost:5173, http://127.0.0.1:5173',
+      ['http://localhost:5173', 'http://127.0.0.1:5173']
+    ],
     ['*', ['*']]
   ] as const)
     assert.deepEqual(originsArgument(typed, undefined), origins)
@@ -103,7 +106,13 @@ test('an address to listen on is a host and a port', async () => {
 test('parsers accept or refuse any text, and never throw anything else', async () => {
   await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
-      for (const parse of [nodeArgument, hostPortArgument, durationArgument, jsonArgument, pinArgument]) {
+      for (const parse of [
+        nodeArgument,
+        hostPortArgument,
+        durationArgument,
+        jsonArgument,
+        pinArgument
+      ]) {
         try {
           parse(text)
         } catch (error) {
@@ -144,7 +153,8 @@ test('null is a value, and a number that would be rounded is refused', () => {
   // As the shells of Windows hand it on.
   assert.deepEqual(jsonArgument("'null'"), { value: null })
   assert.throws(() => jsonArgument("'{a: 1}'"), { ...WRONG, message: /write each as \\"\.$/ })
-  const message = /^it has the number 9007199254740993, .* write {"\$bigint": "9007199254740993"}\.$/
+  const message =
+    /^it has the number 9007199254740993, .* write {"\$bigint": "9007199254740993"}\.$/
   assert.throws(() => jsonArgument('9007199254740993'), { ...WRONG, message })
   assert.throws(() => jsonArgument('{“a”: 1}'), { ...WRONG, message: /typographic quotes/ })
 })

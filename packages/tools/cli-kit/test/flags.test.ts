@@ -1,7 +1,13 @@
 // Each row of the tables of options, through the flag that is made from it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { HTTP_OPTIONS, LIMIT_OPTIONS, NODE_OPTIONS, type OptionTable, TUNING_OPTIONS } from '@halley/model'
+import {
+  HTTP_OPTIONS,
+  LIMIT_OPTIONS,
+  NODE_OPTIONS,
+  type OptionTable,
+  TUNING_OPTIONS
+} from '@halley/model'
 import { Command } from '../src/input/command.ts'
 import { readFlags } from '../src/input/flags.ts'
 

@@ -1,7 +1,15 @@
 // Users' text stays text: reports and terminals get it escaped, and data in a pipe is unchanged.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { aligned, columns, guardConsole, guarded, printable, printData, printValue } from '../src/index.ts'
+import {
+  aligned,
+  columns,
+  guardConsole,
+  guarded,
+  printable,
+  printData,
+  printValue
+} from '../src/index.ts'
 
 const RAW = 'a\u001b[2J\u009b\u202e'
 const ESCAPED = 'a\\u001b[2J\\u009b\\u202e'
@@ -67,7 +75,10 @@ test('a cell forges no row or column', () => {
 })
 
 test('what servers report through the console is escaped', (t) => {
-  const printers = [t.mock.method(console, 'error', () => {}), t.mock.method(console, 'warn', () => {})]
+  const printers = [
+    t.mock.method(console, 'error', () => {}),
+    t.mock.method(console, 'warn', () => {})
+  ]
   guardConsole()
   console.error('key:', RAW)
   console.warn('key:', RAW)

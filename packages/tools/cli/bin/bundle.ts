@@ -7,7 +7,13 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { join, relative, sep } from 'node:path'
 import process from 'node:process'
 import { fileURLToPath } from 'node:url'
-import { type BuildOptions, build, type OnLoadArgs, type OnLoadResult, type PluginBuild } from 'esbuild'
+import {
+  type BuildOptions,
+  build,
+  type OnLoadArgs,
+  type OnLoadResult,
+  type PluginBuild
+} from 'esbuild'
 import { loadMetered } from '../../../../sandbox/src/wasm/metered.ts'
 import { buildConsole } from '../../console/bin/build.ts'
 import { saveLicences } from './licences.ts'
@@ -22,8 +28,10 @@ const BESIDE: Record<string, string> = {
   "new URL('./thread.ts', import.meta.url)": "new URL('./thread.mjs', import.meta.url)",
   "new URL('./lint-thread.ts', import.meta.url)": "new URL('./lint-thread.mjs', import.meta.url)",
   "new URL('./process.ts', import.meta.url)": "new URL('./process.mjs', import.meta.url)",
-  "new URL('../../../client/src/index.ts', import.meta.url)": "new URL('./client.js', import.meta.url)",
-  "new URL('../../../../tools/console/dist/', import.meta.url)": "new URL('./console/', import.meta.url)"
+  "new URL('../../../client/src/index.ts', import.meta.url)":
+    "new URL('./client.js', import.meta.url)",
+  "new URL('../../../../tools/console/dist/', import.meta.url)":
+    "new URL('./console/', import.meta.url)"
 }
 
 const METERED = join(CHECKOUT, 'sandbox/src/wasm/metered.ts')
@@ -70,7 +78,10 @@ const FOR_NODE = {
   },
   plugins: [
     { name: 'builtins', setup: importBuiltinsByName },
-    { name: 'source-urls', setup: (bundler) => bundler.onLoad({ filter: /\.[mc]?[jt]s$/ }, withSourceUrl) }
+    {
+      name: 'source-urls',
+      setup: (bundler) => bundler.onLoad({ filter: /\.[mc]?[jt]s$/ }, withSourceUrl)
+    }
   ]
 } satisfies BuildOptions
 
@@ -161,8 +172,11 @@ async function withSourceUrl({ path }: OnLoadArgs): Promise<OnLoadResult | undef
   if (!text.includes('import.meta.url')) return undefined
   const source = relative(folder, join(sources, relative(CHECKOUT, path)))
   const url = `new URL(${JSON.stringify(source.split(sep).join('/'))}, import.meta.url).href`
-  const contents = text.replace(/new URL\('[^']*', import\.meta\.url\)|import\.meta\.url/g, (found) => {
-    return BESIDE[found] ?? found.replace('import.meta.url', url)
-  })
+  const contents = text.replace(
+    /new URL\('[^']*', import\.meta\.url\)|import\.meta\.url/g,
+    (found) => {
+      return BESIDE[found] ?? found.replace('import.meta.url', url)
+    }
+  )
   return { contents, loader: path.endsWith('ts') ? 'ts' : 'js' }
 }

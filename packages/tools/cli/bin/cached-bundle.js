@@ -88,9 +88,14 @@ function buildInto(builds, build) {
     if (existsSync(join(build, 'main.mjs'))) return
     throw error
   }
-  const others = readdirSync(builds).map((name) => ({ name, at: statSync(join(builds, name)).mtimeMs }))
+  const others = readdirSync(builds).map((name) => ({
+    name,
+    at: statSync(join(builds, name)).mtimeMs
+  }))
   // Other processes may still be building.
-  const done = others.filter(({ name, at }) => !name.startsWith('new-') || Date.now() - at > ABANDONED_MS)
+  const done = others.filter(
+    ({ name, at }) => !name.startsWith('new-') || Date.now() - at > ABANDONED_MS
+  )
   for (const { name } of done.sort((a, b) => b.at - a.at).slice(KEPT))
     rmSync(join(builds, name), { recursive: true, force: true })
 }
@@ -102,7 +107,11 @@ function listSources() {
     'packages/tools/{cli,console}/bin/*',
     'package-lock.json'
   ]
-  const entries = globSync(patterns, { cwd: CHECKOUT, withFileTypes: true, exclude: ['**/node_modules'] })
+  const entries = globSync(patterns, {
+    cwd: CHECKOUT,
+    withFileTypes: true,
+    exclude: ['**/node_modules']
+  })
   const files = entries.filter((entry) => entry.isFile())
   return files.map(({ parentPath, name }) => relative(CHECKOUT, join(parentPath, name))).sort()
 }

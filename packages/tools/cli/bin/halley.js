@@ -24,7 +24,10 @@ const isPackage = existsSync(BUILT)
 
 /** It is inside Halley's own folder, so only a user who could change Halley can plant code in it. */
 const CACHE = fileURLToPath(
-  new URL(isPackage ? '../../../../../.cache' : '../../../../node_modules/.cache/halley', import.meta.url)
+  new URL(
+    isPackage ? '../../../../../.cache' : '../../../../node_modules/.cache/halley',
+    import.meta.url
+  )
 )
 
 // Worker threads and child processes find the folder in the environment. If it cannot be written, Node saves

@@ -8,7 +8,13 @@ import { readFile } from 'node:fs/promises'
 import { isBuiltin } from 'node:module'
 import { dirname, join, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { type BuildOptions, build, type OnLoadArgs, type OnLoadResult, type PluginBuild } from 'esbuild'
+import {
+  type BuildOptions,
+  build,
+  type OnLoadArgs,
+  type OnLoadResult,
+  type PluginBuild
+} from 'esbuild'
 import { embedGuestCode } from '../../console/bin/build.ts'
 import { saveLicences } from './licences.ts'
 
@@ -55,7 +61,11 @@ const COMMON = {
  * @param entries sources, from the checkout's root. Each becomes a module at the same path below `dist`
  * @param interpreter the metered binary of the sandbox
  */
-export async function bundleLibrary(entries: string[], dist: string, interpreter: Uint8Array): Promise<void> {
+export async function bundleLibrary(
+  entries: string[],
+  dist: string,
+  interpreter: Uint8Array
+): Promise<void> {
   const { metafile } = await build({
     ...COMMON,
     entryPoints: entries.map((entry) => join(CHECKOUT, entry)),
@@ -78,7 +88,9 @@ export async function bundleLibrary(entries: string[], dist: string, interpreter
 }
 
 function leaveLibp2p(bundler: PluginBuild): void {
-  bundler.onResolve({ filter: LIBP2P }, ({ path }) => (path === MDNS ? undefined : { path, external: true }))
+  bundler.onResolve({ filter: LIBP2P }, ({ path }) =>
+    path === MDNS ? undefined : { path, external: true }
+  )
 }
 
 /** CommonJS libraries call `require` for the modules of Node, and an ES module has no such function. */

@@ -4,7 +4,9 @@ import { join } from 'node:path'
 
 /** Writes LICENSES.txt into the folder. `modules` are the paths of the bundle's sources. */
 export async function saveLicences(folder: string, modules: string[]): Promise<void> {
-  const libraries = new Set(modules.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []))
+  const libraries = new Set(
+    modules.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? [])
+  )
   const texts = []
   for (const library of [...libraries].sort())
     for (const name of await readdir(library))

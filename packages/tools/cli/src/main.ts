@@ -16,7 +16,9 @@ process.stderr.on('error', () => {})
 const mayBeReplaced =
   process.platform === 'linux' && process.argv.slice(2).some((word) => word.includes('\ufffd'))
 if (mayBeReplaced && !isUtf8(readFileSync('/proc/self/cmdline'))) {
-  process.stderr.write('halley: an argument is not UTF-8; set the terminal to UTF-8, or convert the script\n')
+  process.stderr.write(
+    'halley: an argument is not UTF-8; set the terminal to UTF-8, or convert the script\n'
+  )
   process.exit(2)
 }
 

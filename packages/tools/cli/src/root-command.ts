@@ -16,7 +16,9 @@ export function rootCommand(
   args: readonly string[]
 ): Command {
   const program = new Command('halley')
-    .description('An active distributed key-value store: objects whose handlers run where they are stored.')
+    .description(
+      'An active distributed key-value store: objects whose handlers run where they are stored.'
+    )
     .version(manifest.version)
     .addHelpText(
       'after',
@@ -40,7 +42,8 @@ export function rootCommand(
   // Otherwise commander lists `help` under a heading of its own.
   program.helpCommand(true)
   for (const { options, commands } of program.commands)
-    for (const option of [...options, ...commands.flatMap((inner) => inner.options)]) chooseInAnyCase(option)
+    for (const option of [...options, ...commands.flatMap((inner) => inner.options)])
+      chooseInAnyCase(option)
   return program
 }
 

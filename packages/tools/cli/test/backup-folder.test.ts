@@ -91,14 +91,24 @@ test('the backup of another cluster, or a damaged one, is set aside', async (t) 
 })
 
 test('other databases in the folder are neither deleted nor restored', async (t) => {
-  const [{ node, id, at }, other, folder] = [await startNode(t), await startNode(t), temporaryFolder(t)]
+  const [{ node, id, at }, other, folder] = [
+    await startNode(t),
+    await startNode(t),
+    temporaryFolder(t)
+  ]
   await other.node.set('foreign', 1)
   await captured('backup', folder, ...other.at)
   writeFileSync(join(folder, other.id, 'identity.key'), '')
-  assert.match((await captured('backup', folder, ...other.at)).err, /data folder of a node.*NAME_TAKEN/)
+  assert.match(
+    (await captured('backup', folder, ...other.at)).err,
+    /data folder of a node.*NAME_TAKEN/
+  )
   await node.set('own', 1)
   assert.match((await captured('backup', folder, ...at)).err, /skips the other databases/)
-  assert.deepEqual([await keysIn(folder), await keysIn(join(folder, other.id))], [['own'], ['foreign']])
+  assert.deepEqual(
+    [await keysIn(folder), await keysIn(join(folder, other.id))],
+    [['own'], ['foreign']]
+  )
   assert.deepEqual(readdirSync(folder).sort(), [id, other.id, 'COPIES'].sort())
 })
 
@@ -123,7 +133,11 @@ test('a failed backup leaves the earlier one, and is resumed unless it is old', 
   assert.deepEqual(await keysIn(folder), ['monday', 'tuesday'])
 
   assert.equal((await captured('backup', folder, ...a.at)).code, 0)
-  assert.deepEqual(readBackup(folder).copies, [join(folder, a.id)], 'one node of two has all objects')
+  assert.deepEqual(
+    readBackup(folder).copies,
+    [join(folder, a.id)],
+    'one node of two has all objects'
+  )
 })
 
 test('one command for each node makes one backup, which too few nodes do not replace', async (t) => {
@@ -138,11 +152,17 @@ test('one command for each node makes one backup, which too few nodes do not rep
   assert.equal(existsSync(join(folder, 'INCOMPLETE')), false)
   a.refuseCopies(false)
   assert.deepEqual((await captured('backup', folder, ...a.at)).err, '')
-  assert.match((await captured('backup', folder, ...a.at)).err, /keeps its backup.*N or more.*NAME_TAKEN/)
+  assert.match(
+    (await captured('backup', folder, ...a.at)).err,
+    /keeps its backup.*N or more.*NAME_TAKEN/
+  )
 
   const peers = a.node.peers().map((peer) => ({ ...peer, connected: false }))
   a.node.peers = () => peers
-  assert.match((await captured('backup', folder, ...a.at)).err, new RegExp(`keeps its backup.*lacks ${b.id}`))
+  assert.match(
+    (await captured('backup', folder, ...a.at)).err,
+    new RegExp(`keeps its backup.*lacks ${b.id}`)
+  )
   assert.deepEqual(names().sort(), [a.id, b.id].sort())
   peers.length = 0
   assert.match((await captured('backup', folder, ...a.at)).err, /moved to/)
@@ -153,13 +173,23 @@ test('a whole backup stays, even if the nodes of a flawed or stale one are not i
   await node.set('kept', 1)
   await captured('backup', folder, ...at)
   const [lone, [half]] = [await startNode(t, 2, undefined, 2), await startPair(t, 1)]
-  assert.match((await captured('backup', folder, ...lone.at)).err, /keeps its backup.*stale.*NAME_TAKEN/)
-  assert.match((await captured('backup', folder, ...half.at)).err, /keeps its backup.*N or more.*NAME_TAKEN/)
+  assert.match(
+    (await captured('backup', folder, ...lone.at)).err,
+    /keeps its backup.*stale.*NAME_TAKEN/
+  )
+  assert.match(
+    (await captured('backup', folder, ...half.at)).err,
+    /keeps its backup.*N or more.*NAME_TAKEN/
+  )
   assert.deepEqual(await keysIn(folder), ['kept'])
 
   const own = temporaryFolder(t)
   await captured('backup', own, ...lone.at)
-  assert.equal((await captured('backup', own, ...lone.at)).code, 0, 'a lone node replaces its own copy')
+  assert.equal(
+    (await captured('backup', own, ...lone.at)).code,
+    0,
+    'a lone node replaces its own copy'
+  )
 })
 
 for (const isAside of [false, true])
@@ -182,7 +212,10 @@ for (const isAside of [false, true])
         if (!isStep) return
         isCopying = true
         states.push(join(room, `${states.length}`))
-        cpSync(folder, states.at(-1)!, { recursive: true, filter: (file) => !/in-use|-lock/.test(file) })
+        cpSync(folder, states.at(-1)!, {
+          recursive: true,
+          filter: (file) => !/in-use|-lock/.test(file)
+        })
         isCopying = false
       })
     }
@@ -201,7 +234,11 @@ for (const isAside of [false, true])
       if (!existsSync(join(state, 'INCOMPLETE')) && keys.join() === 'new')
         assert.equal(copies.filter((copy) => existsSync(join(copy, 'halley.mdb'))).length, 1, state)
       await captured('backup', state, ...second.at)
-      assert.deepEqual([await keysIn(state), existsSync(join(state, 'INCOMPLETE'))], [keys, false], state)
+      assert.deepEqual(
+        [await keysIn(state), existsSync(join(state, 'INCOMPLETE'))],
+        [keys, false],
+        state
+      )
     }
     assert.match(seen.join(' '), /^(old )+(new ){4,}new$/)
   })
@@ -236,12 +273,19 @@ test('a backup waits for one that takes hours', async (t) => {
 })
 
 test('a backup is not replaced while it is read, and a restore notices a replacement', async (t) => {
-  const [{ node, at }, target, folder] = [await startNode(t), await startNode(t), temporaryFolder(t)]
+  const [{ node, at }, target, folder] = [
+    await startNode(t),
+    await startNode(t),
+    temporaryFolder(t)
+  ]
   await node.set('key', 1)
   await captured('backup', folder, ...at)
   const reading = readCopies(readBackup(folder).copies)
   await reading.next()
-  assert.match((await captured('backup', folder, ...at)).err, /is reading .* add --resume \(FOLDER_IN_USE/)
+  assert.match(
+    (await captured('backup', folder, ...at)).err,
+    /is reading .* add --resume \(FOLDER_IN_USE/
+  )
   await reading.return(undefined)
 
   let replacing: Promise<unknown> | undefined
@@ -249,7 +293,10 @@ test('a backup is not replaced while it is read, and a restore notices a replace
     replacing ??= captured('backup', folder, ...at, '--resume')
     void replacing.then(pass)
   }
-  assert.match((await captured('restore', folder, ...target.at)).err, /was replaced during the restore/)
+  assert.match(
+    (await captured('restore', folder, ...target.at)).err,
+    /was replaced during the restore/
+  )
 })
 
 test('a folder that cannot be made is named', async (t) => {
@@ -302,7 +349,8 @@ function copiesIn(folder: string): number {
 /** Gives the folder a further replaced backup with its present copies: a stored folder may have many. */
 function leaveReplaced(folder: string, second: number): string {
   const aside = join(folder, `replaced-2026-05-01T03-00-0${second}.000Z`)
-  for (const copy of readBackup(folder).copies) cpSync(copy, join(aside, basename(copy)), { recursive: true })
+  for (const copy of readBackup(folder).copies)
+    cpSync(copy, join(aside, basename(copy)), { recursive: true })
   return aside
 }
 
@@ -344,7 +392,8 @@ test('while objects are only added, a frequent --resume keeps just the backup be
 test('a frequent --resume keeps changed and deleted objects for six hours, unless the disk is short of space', async (t) => {
   const { node, id, at } = await startNode(t)
   const folder = temporaryFolder(t)
-  const resume = async () => assert.equal((await captured('backup', folder, ...at, '--resume')).code, 0)
+  const resume = async () =>
+    assert.equal((await captured('backup', folder, ...at, '--resume')).code, 0)
   for (const key of ['changed', 'deleted', 'same']) await node.set(key, 'good')
   await node.ordered.set('ordered', 'good')
   await resume()
@@ -393,7 +442,10 @@ test('a folder stops growing whichever nodes each --resume names', async (t) => 
     const folder = temporaryFolder(t)
     for (let round = 0; round < 3; round++)
       for (const named of commands)
-        assert.equal((await captured('backup', folder, '--resume', ...named.flatMap(({ at }) => at))).code, 0)
+        assert.equal(
+          (await captured('backup', folder, '--resume', ...named.flatMap(({ at }) => at))).code,
+          0
+        )
     assert.equal(copiesIn(folder), 6)
   }
 })
@@ -422,7 +474,10 @@ test('a replaced backup stays if the user has changed it or reads it, or if it i
   assert.ok(existsSync(noted))
 })
 
-const SPOILED: Record<string, (folder: string, ids: readonly [string, string], aside: string) => void> = {
+const SPOILED: Record<
+  string,
+  (folder: string, ids: readonly [string, string], aside: string) => void
+> = {
   'is damaged': (folder, [id]) => writeFileSync(join(folder, id, 'halley.mdb'), 'damaged'),
   'is flawed': (folder) => writeFileSync(join(folder, 'NEEDED'), '3'),
   'is unfinished': (folder) => writeFileSync(join(folder, 'INCOMPLETE'), ''),
@@ -527,9 +582,17 @@ test('a path holds the new copy when it is printed, which in a new folder is bef
     pass()
   }
   await run()
-  assert.deepEqual(events.splice(0), [copyAt(join(folder, a.id)), 'b is asked', copyAt(join(folder, b.id))])
+  assert.deepEqual(events.splice(0), [
+    copyAt(join(folder, a.id)),
+    'b is asked',
+    copyAt(join(folder, b.id))
+  ])
   await run()
-  assert.deepEqual(events.splice(0), ['b is asked', copyAt(join(folder, a.id)), copyAt(join(folder, b.id))])
+  assert.deepEqual(events.splice(0), [
+    'b is asked',
+    copyAt(join(folder, a.id)),
+    copyAt(join(folder, b.id))
+  ])
   b.refuseCopies()
   await assert.rejects(run(), /still holds the earlier backup/)
   assert.deepEqual(events, [copyAt(join(folder, 'halley-backup.part/draft', a.id))])

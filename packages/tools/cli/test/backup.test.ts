@@ -31,13 +31,18 @@ test('a backup brings back all objects or single ones, and a node starts on it',
   const folder = temporaryFolder(t)
   const [first, backup] = [await startNode(t, join(folder, 'first')), join(folder, 'monday')]
   await first.node.put('colour', { value: 'blue' })
-  await first.node.put('counter', { code: 'export default { count: 5, onPut() { this.count = 0 } }' })
+  await first.node.put('counter', {
+    code: 'export default { count: 5, onPut() { this.count = 0 } }'
+  })
   const { id } = first.node
   const copy = join(backup, id)
   assert.equal((await first.run('backup', backup)).out, `copied ${id} to ${copy}`)
 
   await first.node.put('colour', { value: 'red', ifMatch: '*' })
-  assert.match((await first.run('restore', backup, 'colour', 'color')).err, /no object color \(KEY_ABSENT\)/)
+  assert.match(
+    (await first.run('restore', backup, 'colour', 'color')).err,
+    /no object color \(KEY_ABSENT\)/
+  )
   assert.equal((await first.node.get('colour')).value, 'red')
   assert.equal((await first.run('restore', backup, 'colour')).out, 'imported 1 object')
   assert.equal((await first.node.get('colour')).value, 'blue')
@@ -169,7 +174,11 @@ test('revisions are raised only if they have to be', async (t) => {
     await startNode(t, join(folder, 'source')),
     await startNode(t, join(folder, 'fresh'))
   ]
-  const [file, backup, byHand] = [join(folder, 'export'), join(folder, 'backup'), join(folder, 'by-hand')]
+  const [file, backup, byHand] = [
+    join(folder, 'export'),
+    join(folder, 'backup'),
+    join(folder, 'by-hand')
+  ]
   for (let turn = 0; turn < 20; turn++) await source.node.ordered.set('lock', turn)
   await source.run('export', file)
   await source.run('backup', backup)
@@ -187,7 +196,10 @@ test('revisions are raised only if they have to be', async (t) => {
   assert.equal(await raises(fresh, 'import', byHand), false)
   // A stored export may not know its revisions.
   const unknown = join(folder, 'unknown')
-  await writeFile(unknown, (await readFile(file, 'utf8')).replace(/,"(cluster|revision)":[^,}]*/g, ''))
+  await writeFile(
+    unknown,
+    (await readFile(file, 'utf8')).replace(/,"(cluster|revision)":[^,}]*/g, '')
+  )
   assert.equal(await raises(fresh, 'import', unknown), true)
   assert.equal(await raises(fresh, 'restore', backup), false)
 })

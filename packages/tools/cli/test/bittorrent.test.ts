@@ -9,7 +9,19 @@ import { rawClient } from '../../../applications/bittorrent/test/mainline/client
 import { captured, running } from './captured.ts'
 
 async function startTracker(t: TestContext, ...more: string[]) {
-  const quiet = ['--n', '1', '--r', '1', '--w', '1', '--workers', '1', '--json', '--http', '127.0.0.1:0']
+  const quiet = [
+    '--n',
+    '1',
+    '--r',
+    '1',
+    '--w',
+    '1',
+    '--workers',
+    '1',
+    '--json',
+    '--http',
+    '127.0.0.1:0'
+  ]
   const node = running(t, [
     'start',
     '--data',
@@ -34,7 +46,19 @@ test('start --bittorrent --tracker prints its addresses, serves clients, and sto
       onGet: () => ({ seeds: new Uint8Array([192, 0, 2, 1, 26, 225]), leechers: new Uint8Array() })
     }`
   )
-  const quiet = ['--n', '1', '--r', '1', '--w', '1', '--workers', '1', '--json', '--http', '127.0.0.1:0']
+  const quiet = [
+    '--n',
+    '1',
+    '--r',
+    '1',
+    '--w',
+    '1',
+    '--workers',
+    '1',
+    '--json',
+    '--http',
+    '127.0.0.1:0'
+  ]
   // The node would take this port for UDP too.
   const port = await freePort()
   const places = [
@@ -71,7 +95,19 @@ test('start --bittorrent --tracker prints its addresses, serves clients, and sto
 const skip = process.platform === 'darwin' && 'this machine has only 127.0.0.1'
 test('start with two --tracker addresses serves one tracker at both', { skip }, async (t) => {
   const folder = temporaryFolder(t)
-  const quiet = ['--n', '1', '--r', '1', '--w', '1', '--workers', '1', '--json', '--http', '127.0.0.1:0']
+  const quiet = [
+    '--n',
+    '1',
+    '--r',
+    '1',
+    '--w',
+    '1',
+    '--workers',
+    '1',
+    '--json',
+    '--http',
+    '127.0.0.1:0'
+  ]
   const trackers = ['--tracker', '127.0.0.1:0', '--tracker', '127.0.0.2:0']
   const node = running(t, ['start', '--data', folder, ...quiet, ...trackers])
   const { bittorrent } = JSON.parse(await node.says('"started"'))
@@ -79,7 +115,11 @@ test('start with two --tracker addresses serves one tracker at both', { skip }, 
   for (const [at, tracker] of bittorrent.tracker.entries()) {
     const asked = `info_hash=${'a'.repeat(20)}&peer_id=${'b'.repeat(20)}&port=${7001 + at}&left=0`
     const text = await (await fetch(`http://${tracker}/announce?${asked}`)).text()
-    assert.match(text, at === 0 ? /5:peers0:/ : /5:peers6:/, 'the second one knows who came to the first')
+    assert.match(
+      text,
+      at === 0 ? /5:peers0:/ : /5:peers6:/,
+      'the second one knows who came to the first'
+    )
   }
   node.child.kill('SIGTERM')
   assert.deepEqual(await node.ended, { code: 0, signal: null })
@@ -88,9 +128,12 @@ test('start with two --tracker addresses serves one tracker at both', { skip }, 
 test('a tracker behind an unlisted proxy names the flag in its log and health, and no check fails', async (t) => {
   const { node, http, bittorrent } = await startTracker(t)
   const headers = { 'x-forwarded-for': '192.0.2.7' }
-  for (let count = 0; count < 3; count++) await fetch(`http://${bittorrent.tracker}/announce`, { headers })
+  for (let count = 0; count < 3; count++)
+    await fetch(`http://${bittorrent.tracker}/announce`, { headers })
   const { code, out } = await captured('health', '--check', '--json', '--node', http)
-  const problem = JSON.parse(out).problems.find(({ kind }: { kind: string }) => kind === 'tracker-proxy')
+  const problem = JSON.parse(out).problems.find(
+    ({ kind }: { kind: string }) => kind === 'tracker-proxy'
+  )
   assert.deepEqual([code, problem.level, problem.effects], [0, 'warn', []])
   assert.match(problem.remedy, /add --tracker-proxy 127\.0\.0\.1/)
   await node.stop('SIGTERM')
@@ -101,7 +144,8 @@ test('a tracker behind an unlisted proxy names the flag in its log and health, a
 test('tracker: allow and deny take .torrent files and folders, and fail if they name no torrent', async (t) => {
   const { http } = await startTracker(t)
   const tracker = (...words: string[]) => captured('tracker', ...words, '--node', http)
-  const listed = async (list: string) => (await tracker('list', list)).out.split('\n').filter(Boolean).sort()
+  const listed = async (list: string) =>
+    (await tracker('list', list)).out.split('\n').filter(Boolean).sort()
   const folder = temporaryFolder(t)
   const pathOf = (name: string) => join(folder, name)
   const write = async (name: string) => {
@@ -111,7 +155,8 @@ test('tracker: allow and deny take .torrent files and folders, and fail if they 
   }
   for (const name of ['all/below', 'none']) await mkdir(pathOf(name), { recursive: true })
   const inFolder = [await write('all/a.torrent'), await write('all/below/b.TORRENT')].sort()
-  for (const name of ['all/notes.txt', 'all/._a.torrent']) await writeFile(pathOf(name), 'no torrent')
+  for (const name of ['all/notes.txt', 'all/._a.torrent'])
+    await writeFile(pathOf(name), 'no torrent')
   const unnamed = await write('download')
 
   for (const words of [[pathOf('all')], ['--file', pathOf('all')]]) {
@@ -127,7 +172,11 @@ test('tracker: allow and deny take .torrent files and folders, and fail if they 
     [[pathOf('all')], 1, /page.torrent is not a .torrent file.*nothing was changed/],
     [[pathOf('all/page.torrent'), '--skip-invalid'], 1, /skipped a file.*\n.*has no info-hash/],
     [['--file', pathOf('all/notes.txt'), '--skip-invalid'], 1, /has no info-hash/],
-    [['--file', pathOf('all/notes.txt'), '--skip-invalid', '--replace', '--allow-empty'], 1, /has no info/],
+    [
+      ['--file', pathOf('all/notes.txt'), '--skip-invalid', '--replace', '--allow-empty'],
+      1,
+      /has no info/
+    ],
     [[pathOf('none')], 1, /has no info-hash/],
     [[pathOf('none'), '--remove', '--allow-empty'], 1, /has no info-hash/],
     [[pathOf('missing.torrent')], 1, /there is no such file/],
@@ -138,24 +187,37 @@ test('tracker: allow and deny take .torrent files and folders, and fail if they 
     assert.match(result.err, why)
   }
   assert.deepEqual(await listed('deny'), [])
-  assert.match((await tracker('deny', pathOf('all'), '--skip-invalid')).err, /skipped a file: .*page.torrent/)
+  assert.match(
+    (await tracker('deny', pathOf('all'), '--skip-invalid')).err,
+    /skipped a file: .*page.torrent/
+  )
   assert.deepEqual(await listed('deny'), inFolder)
-  assert.match((await tracker('deny', pathOf('none'), '--replace', '--allow-empty')).out, /has 0 torrents/)
+  assert.match(
+    (await tracker('deny', pathOf('none'), '--replace', '--allow-empty')).out,
+    /has 0 torrents/
+  )
 })
 
 test('tracker: the commands name files, hybrid torrents, and what the policy refuses', async (t) => {
   const { http } = await startTracker(t)
-  const tracker = async (...words: string[]) => (await captured('tracker', ...words, '--node', http)).out
+  const tracker = async (...words: string[]) =>
+    (await captured('tracker', ...words, '--node', http)).out
   const folder = temporaryFolder(t)
   const [hybrid, plain] = [join(folder, 'hybrid.torrent'), join(folder, 'plain.torrent')]
   const pieces = `6:pieces20:${'p'.repeat(20)}`
   await writeFile(hybrid, `d4:infod9:file treede12:meta versioni2e4:name1:h${pieces}ee`)
   await writeFile(plain, `d4:infod4:name1:p${pieces}ee`)
 
-  assert.match(await tracker('swarms', folder), /source +file\n(?:.*tracker +\S+hybrid.torrent\n){2}.*plain/)
+  assert.match(
+    await tracker('swarms', folder),
+    /source +file\n(?:.*tracker +\S+hybrid.torrent\n){2}.*plain/
+  )
   assert.equal(await tracker('deny', plain), 'the deny list has 1 torrent')
   for (const more of [[], ['--replace']])
-    assert.match(await tracker('allow', folder, ...more), /counts twice; you gave 1\nstill refused: 1 of/)
+    assert.match(
+      await tracker('allow', folder, ...more),
+      /counts twice; you gave 1\nstill refused: 1 of/
+    )
   assert.doesNotMatch(await tracker('allow', hybrid), /refused/)
   await tracker('set', '--allowed-only', 'on')
   assert.match(
@@ -185,7 +247,10 @@ test('tracker: swarms, peers and announcements show the trackers and the DHT', a
 
   const [ofTracker, ofDht] = [`${a} +1 +0 +0 +tracker`, `${b} +0 +2 +0 +dht`]
   assert.match((await tracker('swarms')).out, new RegExp(`source\n +${ofDht}\n +${ofTracker}$`))
-  assert.match((await tracker('swarms', '--all')).out, new RegExp(`source\n +${ofTracker}\n +${ofDht}$`))
+  assert.match(
+    (await tracker('swarms', '--all')).out,
+    new RegExp(`source\n +${ofTracker}\n +${ofDht}$`)
+  )
   assert.equal((await tracker('swarms', '--all', '--json')).out.split('\n').length, 2)
   const many = Array.from({ length: 100 }, (_, at) => String(at).padStart(40, '0'))
   const given = (await tracker('swarms', ...many, `magnet:?xt=urn:btih:${b}`, c)).out
@@ -233,7 +298,19 @@ test('tracker: lists, settings and keys by command, which only an operator may c
   const [tokens, list] = [join(folder, 'tokens'), join(folder, 'list.txt')]
   await writeFile(tokens, 'operate operator\nwrite program\n')
   const start = async () => {
-    const quiet = ['--n', '1', '--r', '1', '--w', '1', '--workers', '1', '--json', '--http', '127.0.0.1:0']
+    const quiet = [
+      '--n',
+      '1',
+      '--r',
+      '1',
+      '--w',
+      '1',
+      '--workers',
+      '1',
+      '--json',
+      '--http',
+      '127.0.0.1:0'
+    ]
     const node = running(t, [
       'start',
       '--data',
@@ -247,7 +324,8 @@ test('tracker: lists, settings and keys by command, which only an operator may c
     return { node, ...JSON.parse(await node.says('"started"')) }
   }
   let started = await start()
-  const halley = (...words: string[]) => captured(...words, '--node', started.http, '--token', 'operator')
+  const halley = (...words: string[]) =>
+    captured(...words, '--node', started.http, '--token', 'operator')
   const tracker = async (...words: string[]) => {
     const { code, out, err } = await halley('tracker', ...words)
     assert.equal(code, 0, err)
@@ -260,9 +338,15 @@ test('tracker: lists, settings and keys by command, which only an operator may c
   const [a, b] = ['61'.repeat(20), '62'.repeat(20)]
   const many = Array.from({ length: 12_000 }, (_, at) => at.toString(16).padStart(40, '0'))
   await writeFile(list, `\ufeff# allowed\r\n${a} - Amélie\r\n${many.join('\r\n')}`)
-  assert.match(await tracker('allow', '--file', list, '--replace'), /12,001 torrents\n.*--allowed-only on/)
+  assert.match(
+    await tracker('allow', '--file', list, '--replace'),
+    /12,001 torrents\n.*--allowed-only on/
+  )
   await writeFile(list, `${b} Amélie\n`, 'latin1')
-  assert.match((await halley('tracker', 'allow', '--file', list)).err, /list.txt is not UTF-8; save it/)
+  assert.match(
+    (await halley('tracker', 'allow', '--file', list)).err,
+    /list.txt is not UTF-8; save it/
+  )
   await writeFile(list, `${b} Amélie\n${a.slice(1)}\n`)
   const refused = await halley('tracker', 'allow', '--file', list, '--replace')
   assert.match(`${refused.code} ${refused.err}`, /^1 .*list.txt: line 2 .*nothing was changed/)
@@ -272,21 +356,35 @@ test('tracker: lists, settings and keys by command, which only an operator may c
     /--allow-empty/
   )
   assert.deepEqual((await tracker('list', 'allow')).split('\n').sort(), [...many, a])
-  assert.equal(await tracker('deny', '--file', list, '--skip-invalid'), 'the deny list has 1 torrent')
-  for (const wrong of [['deny', `${a},${b}`], ['deny'], ['deploy'], ['set'], ['set', '--private', 'maybe']])
+  assert.equal(
+    await tracker('deny', '--file', list, '--skip-invalid'),
+    'the deny list has 1 torrent'
+  )
+  for (const wrong of [
+    ['deny', `${a},${b}`],
+    ['deny'],
+    ['deploy'],
+    ['set'],
+    ['set', '--private', 'maybe']
+  ])
     assert.equal((await halley('tracker', ...wrong)).code, 2, `${wrong}`)
   assert.match((await halley('tracker', 'set', '--interval', '2d')).err, /1 to 86400/)
   assert.match((await halley('tracker', 'revoke-key', 'typo')).err, /no such key/)
   const object = join(folder, 'fixed.aso.ts')
   await writeFile(object, 'export default { perClient: true, onGet: () => misspelt }')
-  assert.match((await halley('tracker', 'deploy', object)).err, /tracker object has a mistake.*misspelt/)
+  assert.match(
+    (await halley('tracker', 'deploy', object)).err,
+    /tracker object has a mistake.*misspelt/
+  )
   await writeFile(
     object,
     "export default { perClient: true, onGet: (): object => [{ ip: '65.66.67.68', port: 0x4546 }] }"
   )
   assert.match(await tracker('deploy', object), /^deployed tracker object \w{12}$/)
   assert.match(await tracker('set', '--vary-interval', 'on'), /vary-interval +on/)
-  assert.deepEqual((await tracker('set', '--vary-interval', 'off')).match(/\S*interval/g), ['interval'])
+  assert.deepEqual((await tracker('set', '--vary-interval', 'off')).match(/\S*interval/g), [
+    'interval'
+  ])
   await tracker('set', '--private', 'on', '--allowed-only', 'ON', '--interval', '15m')
   const key = await tracker('add-key', '--ttl', '30d')
   for (const uploaded of [0, 1234])

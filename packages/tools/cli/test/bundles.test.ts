@@ -37,7 +37,10 @@ test('an error names the imported file, once', async (t) => {
 
 test('a class that keeps data in a static field fails', async (t) => {
   const file = join(temporaryFolder(t), 'tally.ts')
-  await writeFile(file, 'export default class Tally {\n  static n = 0\n  add() { return Tally.n++ }\n}')
+  await writeFile(
+    file,
+    'export default class Tally {\n  static n = 0\n  add() { return Tally.n++ }\n}'
+  )
   const { err } = await captured('try', file, '--payload', '["add"]')
   assert.match(err, /the code changed `\w*Tally\.n`/)
 })

@@ -47,10 +47,19 @@ test('any node shows what all instances do at all nodes', async (t) => {
   await t.test('halley logs prints each line once, with its instance', async () => {
     for (let at = 0; at < count; at++)
       await follower.matches(new RegExp(` t${at} refund failed: .*no order ${at}`))
-    assert.equal(follower.lines.filter((line) => / t\d+ sell +sold item\d+$/.test(line)).length, count)
+    assert.equal(
+      follower.lines.filter((line) => / t\d+ sell +sold item\d+$/.test(line)).length,
+      count
+    )
     const one = await captured('logs', `till/${idsByNode.get(last.id)}`, '--node', gateway.url)
     const down = ['--node', `http://127.0.0.1:${await freePort()}`]
-    const second = await captured('logs', `till/${idsByNode.get(last.id)}`, ...down, '--node', gateway.url)
+    const second = await captured(
+      'logs',
+      `till/${idsByNode.get(last.id)}`,
+      ...down,
+      '--node',
+      gateway.url
+    )
     assert.equal(second.out.split('\n').length, 2, second.err)
     assert.match(one.out, /^\S+ sell +sold item\d+\n\S+ refund failed: /)
   })
@@ -68,7 +77,9 @@ test('any node shows what all instances do at all nodes', async (t) => {
         []
       ]
     )
-    assert.ok(methods.every(({ meanMs, p50Ms, p99Ms }) => meanMs > 0 && p50Ms > 0 && p99Ms >= p50Ms))
+    assert.ok(
+      methods.every(({ meanMs, p50Ms, p99Ms }) => meanMs > 0 && p50Ms > 0 && p99Ms >= p50Ms)
+    )
     const { message, line, source, id, count: failed } = failures[0] ?? assert.fail()
     assert.deepEqual([line, source, failed, failures.length], [5, 'refund', count, 2])
     assert.equal(message, `there is no order ${id.slice(1)}`)

@@ -50,7 +50,10 @@ test('a deploy, a rollback and the list say why a sweep cannot finish', async (t
   ]) {
     const { code, err } = await captured(...args, '--node', proxy.url)
     assert.equal(code, 0)
-    assert.match(err, /sweep of the class counter cannot finish yet, and keeps trying: a disk is full/)
+    assert.match(
+      err,
+      /sweep of the class counter cannot finish yet, and keeps trying: a disk is full/
+    )
   }
 })
 
@@ -65,7 +68,10 @@ test('a class is deployed, called, upgraded, rolled back and removed', async (t)
   await t.test('deploy names the class after its file, and shows its methods', async () => {
     assert.match((await halley('class', 'list')).out, /there are no classes/)
     const { out } = await halley('deploy', file)
-    assert.match(out, /class counter .*version +1\n +kind +ordered\n +methods +add\(amount: number\)/s)
+    assert.match(
+      out,
+      /class counter .*version +1\n +kind +ordered\n +methods +add\(amount: number\)/s
+    )
     await writeFile(file, counter('static ordered = false'))
     assert.equal((await json('deploy', file, '--name', 'loose')).ordered, false)
     assert.match((await halley('class', 'list')).out, /loose +always-writable +current +1/)
@@ -105,12 +111,25 @@ test('a class is deployed, called, upgraded, rolled back and removed', async (t)
       ] as const
       const ids: unknown[] = []
       proxy.handle = (_path, response) => {
-        const [status, code] = answers[ids.push(response.req.headers['idempotency-key']) - 1] ?? answers[2]
+        const [status, code] =
+          answers[ids.push(response.req.headers['idempotency-key']) - 1] ?? answers[2]
         response.writeHead(status, { 'content-type': 'application/json' })
         response.end(JSON.stringify({ error: { code, message: code } }))
       }
-      const { err } = await captured('call', 'counter', 'a', 'add', '1', '--json', '--node', proxy.url)
-      assert.deepEqual([ids.length, new Set(ids).size, JSON.parse(err).error.outcome], [3, 1, 'unknown'])
+      const { err } = await captured(
+        'call',
+        'counter',
+        'a',
+        'add',
+        '1',
+        '--json',
+        '--node',
+        proxy.url
+      )
+      assert.deepEqual(
+        [ids.length, new Set(ids).size, JSON.parse(err).error.outcome],
+        [3, 1, 'unknown']
+      )
     }
   )
 
@@ -138,13 +157,22 @@ test('a class is deployed, called, upgraded, rolled back and removed', async (t)
   })
 
   await t.test('status names a failed upgrade, and a rollback ends it', async () => {
-    await writeFile(file, counter("onUpgrade() { if (this.count === 7) throw new Error('not seven') }"))
+    await writeFile(
+      file,
+      counter("onUpgrade() { if (this.count === 7) throw new Error('not seven') }")
+    )
     await halley('deploy', file)
     const { code, out, err } = await halley('class', 'status', 'counter', '--wait')
     assert.match(out, /\n +1 +1 .*\n +2 \(latest\) +1 .*\n +b +[^\n]*not seven/s)
     assert.deepEqual([code, err.endsWith('(UPGRADE_FAILED)')], [1, true])
-    assert.deepEqual(await json('class', 'instances', 'counter', '--outdated'), { id: 'b', version: 1 })
-    assert.match((await halley('class', 'rollback', 'counter')).out, /version 1 again\n +version +3/)
+    assert.deepEqual(await json('class', 'instances', 'counter', '--outdated'), {
+      id: 'b',
+      version: 1
+    })
+    assert.match(
+      (await halley('class', 'rollback', 'counter')).out,
+      /version 1 again\n +version +3/
+    )
     assert.equal((await halley('class', 'status', 'counter', '--wait')).code, 0)
     const { out: listed } = await halley('class', 'instances', 'counter')
     assert.deepEqual(listed.split('\n').sort(), ['a\tversion 3', 'b\tversion 3'])
@@ -172,7 +200,10 @@ test('a class is deployed, called, upgraded, rolled back and removed', async (t)
     assert.equal((await halley('class', 'status', 'shop', '--wait')).code, 0)
     assert.doesNotMatch((await halley('health')).out, /migration/)
     await halley('class', 'remove', 'shop', '--yes')
-    await until(async () => (await node.classes.list()).every(({ name }) => name !== 'shop'), 'the removal')
+    await until(
+      async () => (await node.classes.list()).every(({ name }) => name !== 'shop'),
+      'the removal'
+    )
   })
 
   await t.test('status and inspect show a timer that fails', async () => {
@@ -183,8 +214,11 @@ test('a class is deployed, called, upgraded, rolled back and removed', async (t)
       }`
     await halley('deploy', await classFile(t, alarm), '--name', 'alarm')
     await halley('call', 'alarm', 'early', 'set')
-    const failing = /1 timer fails\. "halley logs alarm\/ID --ordered" says why.*\n +early +ring +\d+ /s
-    await eventually(async () => assert.match((await halley('class', 'status', 'alarm')).out, failing))
+    const failing =
+      /1 timer fails\. "halley logs alarm\/ID --ordered" says why.*\n +early +ring +\d+ /s
+    await eventually(async () =>
+      assert.match((await halley('class', 'status', 'alarm')).out, failing)
+    )
     const { out } = await halley('inspect', 'alarm/early', '--ordered')
     assert.match(out, /timer +ring: .*, once; has failed \d+ times?, "halley logs" says why/)
     assert.match((await halley('logs', 'alarm/early', '--ordered')).out, /no bell/)
@@ -195,7 +229,10 @@ test('a class is deployed, called, upgraded, rolled back and removed', async (t)
     const remove = ['class', 'remove', 'counter', '--node', gateway.url]
     const unconfirmed = await captured(...remove)
     assert.deepEqual([unconfirmed.code, /2 instances/.test(unconfirmed.out)], [2, true])
-    assert.equal(await run(remove, { out() {}, err() {}, colour: false, confirm: async () => false }), 1)
+    assert.equal(
+      await run(remove, { out() {}, err() {}, colour: false, confirm: async () => false }),
+      1
+    )
     assert.equal((await captured(...remove, '--dry-run', '--yes')).code, 0)
     assert.equal((await halley('call', 'counter', 'a', 'read')).out, '5')
     assert.equal(JSON.parse((await captured(...remove, '--yes', '--json')).out).changed, true)
@@ -211,10 +248,14 @@ test('deploy takes several classes, and never a file as a key', async (t) => {
   const inFolder = (arg: string) => (arg.includes('.') ? join(folder, arg) : arg)
   const halley = (...args: string[]) => captured(...args.map(inFolder), '--node', gateway.url)
   const deployed = async () => (await node.classes.list()).map(({ name }) => name)
-  for (const name of ['lot.ts', 'lot.mts', 'wallet.ts']) await writeFile(inFolder(name), counter('gone() {}'))
+  for (const name of ['lot.ts', 'lot.mts', 'wallet.ts'])
+    await writeFile(inFolder(name), counter('gone() {}'))
   for (const name of ['a.js', 'b.ts']) await writeFile(inFolder(name), 'export default {}')
   for (const name of ['a.json', 'b.json']) await writeFile(inFolder(name), '1')
-  await writeFile(inFolder('clock.ts'), `\nconst t = Date.now()\nexport default class { t() { return t } }`)
+  await writeFile(
+    inFolder('clock.ts'),
+    `\nconst t = Date.now()\nexport default class { t() { return t } }`
+  )
   await writeFile(inFolder('throws.ts'), `JSON.parse('{')\nexport default class {}`)
 
   for (const [line, message] of [
@@ -236,7 +277,10 @@ test('deploy takes several classes, and never a file as a key', async (t) => {
   assert.deepEqual(await deployed(), [])
 
   const first = await halley('deploy', 'lot.ts', 'wallet.ts')
-  assert.deepEqual([await deployed(), first.err, /\(new\)/.test(first.out)], [['lot', 'wallet'], '', false])
+  assert.deepEqual(
+    [await deployed(), first.err, /\(new\)/.test(first.out)],
+    [['lot', 'wallet'], '', false]
+  )
   await writeFile(inFolder('lot.ts'), counter('reset() {}'))
   const { out, err } = await halley('deploy', 'lot.ts')
   assert.deepEqual(out.match(/\S+ +\(new\)/g), ['reset()  (new)'])
@@ -252,9 +296,16 @@ test('deploy takes several classes, and never a file as a key', async (t) => {
 })
 
 test('try calls the methods of a new instance', async (t) => {
-  const file = await classFile(t, counter('onPut() { this.count = 1 }\n  onTimer() { this.count++ }'))
-  const json = async (...args: string[]) => JSON.parse((await captured('try', file, ...args, '--json')).out)
-  assert.match((await captured('try', file)).out, /state +\{"count":1\}\n +methods +add\(amount: number\)/)
+  const file = await classFile(
+    t,
+    counter('onPut() { this.count = 1 }\n  onTimer() { this.count++ }')
+  )
+  const json = async (...args: string[]) =>
+    JSON.parse((await captured('try', file, ...args, '--json')).out)
+  assert.match(
+    (await captured('try', file)).out,
+    /state +\{"count":1\}\n +methods +add\(amount: number\)/
+  )
   assert.match(
     (await captured('try', file, 'add', '2')).out,
     /^add of .*\n +reply +3\n +state +\{"count":3\}/
@@ -265,6 +316,9 @@ test('try calls the methods of a new instance', async (t) => {
   const thrown = await captured('try', file, 'fail', 'TAKEN')
   assert.match(thrown.err, /^halley: not today, at counter\.ts:7:\d+ \(TAKEN\)$/)
   assert.equal(thrown.code, 3)
-  assert.match((await captured('try', file, 'nope')).err, /it has add, read, echo, fail \(METHOD_UNKNOWN\)/)
+  assert.match(
+    (await captured('try', file, 'nope')).err,
+    /it has add, read, echo, fail \(METHOD_UNKNOWN\)/
+  )
   assert.match((await captured('try', GREETING, 'add')).err, /exports no class/)
 })

@@ -1,6 +1,13 @@
 // `halley cluster add`: its files, and a real node that joins with them.
 import assert from 'node:assert/strict'
-import { appendFileSync, existsSync, globSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  existsSync,
+  globSync,
+  readFileSync,
+  statSync,
+  writeFileSync
+} from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { parseSettings } from '@halley/cli-kit/settings'
@@ -24,15 +31,20 @@ test('a further node gets the present settings, and the other files keep their c
   assert.match((await add('a.example', '--port', '7070')).err, /7070 is taken/)
   assert.ok(!existsSync(join(folder, 'node-3')))
 
-  assert.match((await add('a.example')).out, /Restart these nodes.*not copied.*zone.*keeps its n of 2/s)
+  assert.match(
+    (await add('a.example')).out,
+    /Restart these nodes.*not copied.*zone.*keeps its n of 2/s
+  )
   const { announce, bootstrap, http, workers, zone } = read('node-3/node.json')
   assert.deepEqual(
     [announce, http, workers, zone],
     [['/dns4/a.example/tcp/4002'], '0.0.0.0:7071', 3, undefined]
   )
   assert.deepEqual(bootstrap, ['/dns4/a.example/tcp/4001', '/dns4/b.example/tcp/4001'])
-  for (const name of ['secret', 'tokens']) assert.equal(text(`node-3/${name}`), text(`node-2/${name}`))
-  if (process.platform !== 'win32') assert.equal(statSync(join(folder, 'node-3/key.pem')).mode & 0o777, 0o600)
+  for (const name of ['secret', 'tokens'])
+    assert.equal(text(`node-3/${name}`), text(`node-2/${name}`))
+  if (process.platform !== 'win32')
+    assert.equal(statSync(join(folder, 'node-3/key.pem')).mode & 0o777, 0o600)
   assert.match(text('node-2/node.json'), /\/\/ edited/)
   assert.deepEqual(read('node-2/node.json').bootstrap, [
     '/dns4/a.example/tcp/4001',

@@ -16,7 +16,11 @@ const KEYS = Array.from({ length: 260 }, (_, at) => `key${at}`)
 const LINES = KEYS.map((key) => ({ key, value: key }))
 
 async function cluster(t: TestContext) {
-  const tuning = { replicaTimeoutMs: LIMIT_MS, requestTimeoutMs: LIMIT_MS, requestPatienceMs: LIMIT_MS }
+  const tuning = {
+    replicaTimeoutMs: LIMIT_MS,
+    requestTimeoutMs: LIMIT_MS,
+    requestPatienceMs: LIMIT_MS
+  }
   const all = await startModifiedNodes(5, { listen: ['/ip4/127.0.0.1/tcp/0'], tuning })
   const nodes = all.map(({ node }) => node)
   const origin = nodes[0] as HalleyNode
@@ -41,14 +45,18 @@ async function contents(node: HalleyNode): Promise<Record<string, unknown>> {
   do {
     const page = await node.export(next)
     assert.deepEqual(page.unread, [])
-    for (const { key, versions } of page.objects) found[key] = versions.map(({ value }) => value).join()
+    for (const { key, versions } of page.objects)
+      found[key] = versions.map(({ value }) => value).join()
     next = page.next
   } while (next !== undefined)
   return found
 }
 
 /** The keys that fewer than two of the nodes have a copy of. */
-async function belowQuorum(nodes: readonly HalleyNode[], keys: readonly string[]): Promise<string[]> {
+async function belowQuorum(
+  nodes: readonly HalleyNode[],
+  keys: readonly string[]
+): Promise<string[]> {
   const pages = await Promise.all(nodes.map((node) => node.keys({ limit: 1_000 })))
   const copies = Map.groupBy(
     pages.flatMap((page) => page.keys),
@@ -70,7 +78,8 @@ test('a bad last line changes nothing, a node may stop in the middle of a batch,
   let stopped: Promise<void> | undefined
   let stored = 0
   failing.rewrite = (message) => {
-    if (message.type === 'stored' && ++stored === 20) queueMicrotask(() => (stopped = failing.node.stop()))
+    if (message.type === 'stored' && ++stored === 20)
+      queueMicrotask(() => (stopped = failing.node.stop()))
     return message
   }
   const { out, err } = await halley('import', write(LINES))
@@ -97,7 +106,9 @@ test('an import that misses its quorum fails, and resumes after the last object 
   const failure = { code: 'STORAGE_FAILED', message: 'the disk is broken' } as const
   for (const one of all)
     one.rewrite = (message) =>
-      message.type === 'stored' && requests > 1 ? { type: 'failed', id: message.id, failure } : message
+      message.type === 'stored' && requests > 1
+        ? { type: 'failed', id: message.id, failure }
+        : message
   const { after, imported } = JSON.parse((await halley('import', file)).err).error
   const done = KEYS.slice(0, imported)
   assert.ok(imported > 0 && imported <= 128)

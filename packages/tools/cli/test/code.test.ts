@@ -32,7 +32,11 @@ test('put --update reaches the node', async (t) => {
 test('put --pin reaches the node, and needs a complete hash', async (t) => {
   const { node, ask } = await served(t)
   assert.equal((await ask('get', 'k', '--pin', PIN)).code, 0)
-  assert.deepEqual(lastRequest(node), { op: 'get', key: 'k', options: { address: '127.0.0.1', pin: PIN } })
+  assert.deepEqual(lastRequest(node), {
+    op: 'get',
+    key: 'k',
+    options: { address: '127.0.0.1', pin: PIN }
+  })
   assert.equal((await ask('put', 'k', '--value', '1', '--pin', PIN)).code, 0)
   const options = { address: '127.0.0.1', pin: PIN, value: 1 }
   assert.deepEqual(lastRequest(node), { op: 'put', key: 'k', options })

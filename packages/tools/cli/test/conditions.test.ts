@@ -30,7 +30,15 @@ test('conditions reach the node, and invalid ones are refused before', async (t)
     ['--if-match', ''],
     ['--if-match', SEEN, '--if-absent']
   ]) {
-    const { code, err } = await captured('put', 'k', '--value', '1', ...words, '--node', gateway.url)
+    const { code, err } = await captured(
+      'put',
+      'k',
+      '--value',
+      '1',
+      ...words,
+      '--node',
+      gateway.url
+    )
     assert.equal(code, 2)
     assert.match(err, /--if-match <token>/)
   }

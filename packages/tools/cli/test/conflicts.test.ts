@@ -27,8 +27,11 @@ async function served(t: TestContext) {
   const follow = async (command: string, filler: string): Promise<string[]> => {
     const { code, out } = await ask('get', 'list')
     assert.equal(code, 1)
-    const [, line = assert.fail(out)] = new RegExp(`^  halley (${command} .*)$`, 'm').exec(out) ?? []
-    const resolved = await ask(...line.split(' ').map((word) => (/^(…|FILE)$/.test(word) ? filler : word)))
+    const [, line = assert.fail(out)] =
+      new RegExp(`^  halley (${command} .*)$`, 'm').exec(out) ?? []
+    const resolved = await ask(
+      ...line.split(' ').map((word) => (/^(…|FILE)$/.test(word) ? filler : word))
+    )
     assert.equal(resolved.code, 0, resolved.err)
     const got = await ask('get', 'list', '--json')
     assert.equal(got.code, 0, got.out)

@@ -57,7 +57,9 @@ test('a node that has its key but no database says so', async (t) => {
   const data = temporaryFolder(t)
   const warns = async () => {
     const events: string[] = []
-    await (await createNode({ data, workers: 0, log: ({ event }) => void events.push(event) })).stop()
+    await (
+      await createNode({ data, workers: 0, log: ({ event }) => void events.push(event) })
+    ).stop()
     return events.includes('database-missing')
   }
   assert.deepEqual([await warns(), await warns()], [false, false])
@@ -72,7 +74,10 @@ test('a node that becomes a service keeps its id', async (t) => {
   const config = join(state, 'halley/node.json')
   writeFileSync(config, '{ "data": "data", "http": "127.0.0.1:0", "workers": 1 }')
   const unit = readFileSync(join(import.meta.dirname, '../../../../deploy/halley.service'), 'utf8')
-  const words = /^ExecStart=halley (.*) \$HALLEY_OPTIONS$/m.exec(unit)![1]!.replace('%S', state).split(' ')
+  const words = /^ExecStart=halley (.*) \$HALLEY_OPTIONS$/m
+    .exec(unit)![1]!
+    .replace('%S', state)
+    .split(' ')
   const service = running(t, [...words, '--config', config, '--json'])
   assert.equal(JSON.parse(await service.says('"addresses"')).id, before.id)
   await service.prints('uses the second')

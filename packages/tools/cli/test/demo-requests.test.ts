@@ -13,7 +13,9 @@ async function answering(t: TestContext, ...answers: (string | object)[]) {
     const answer = answers[asked.push(incoming) - 1]
     response.statusCode = typeof answer === 'string' ? 503 : 200
     response.end(
-      JSON.stringify(typeof answer === 'string' ? { error: { code: answer, message: answer } } : answer)
+      JSON.stringify(
+        typeof answer === 'string' ? { error: { code: answer, message: answer } } : answer
+      )
     )
   })
   t.after(() => server.close())
@@ -38,7 +40,9 @@ test('a request of the demo is retried after each transient error', async (t) =>
 
 test('an ordered request keeps its id, so it takes effect once', async (t) => {
   const node = await answering(t, 'NO_MAJORITY', 'FOUNDER_UNREACHABLE', { value: 1 })
-  assert.deepEqual(await request(node, { method: 'PUT', path: '/v1/ordered/a', body: {} }), { value: 1 })
+  assert.deepEqual(await request(node, { method: 'PUT', path: '/v1/ordered/a', body: {} }), {
+    value: 1
+  })
   assert.match([...node.ids()].join(), /^[\da-f-]{36}$/)
   assert.deepEqual(
     node.asked.map(({ headers }) => Number(headers['halley-elapsed']) > 0),
@@ -49,7 +53,10 @@ test('an ordered request keeps its id, so it takes effect once', async (t) => {
 test('a put whose answer was lost is not stored twice', async (t) => {
   const inspected = { versions: [{ version: 'a:1' }], coordinator: 'A' }
   const node = await answering(t, 'TIMEOUT', 'PRECONDITION_FAILED', inspected)
-  assert.deepEqual(await create(node, 'a', 'export default {}'), { versions: ['a:1'], coordinator: 'A' })
+  assert.deepEqual(await create(node, 'a', 'export default {}'), {
+    versions: ['a:1'],
+    coordinator: 'A'
+  })
   assert.equal(node.asked[1]?.url, '/v1/objects/a?ifNoneMatch=*')
 })
 

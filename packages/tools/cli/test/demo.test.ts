@@ -14,7 +14,8 @@ after(() => rmSync(folder, { recursive: true, maxRetries: 5 }))
 test('the demo shows all its steps, ends with a healthy network, and leaves no process or folder behind', async (t) => {
   const demo = running(t, ['demo', '--json', '--nodes', '4'])
   // Each step has a time limit of its own.
-  for (const step of ['"started"', '"message"', '"offers"', '"put"', '"tickets"']) await demo.says(step)
+  for (const step of ['"started"', '"message"', '"offers"', '"put"', '"tickets"'])
+    await demo.says(step)
   const killed = JSON.parse(await demo.says('"killed"'))
   await demo.says('written while a node is down')
   assert.equal(JSON.parse(await demo.says('"restarted"')).id, killed.id)

@@ -5,7 +5,13 @@ import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
-import { conflictOf, FakeNode, GOT, INSPECTED, WRITTEN } from '../../../interfaces/gateway/test/fake-node.ts'
+import {
+  conflictOf,
+  FakeNode,
+  GOT,
+  INSPECTED,
+  WRITTEN
+} from '../../../interfaces/gateway/test/fake-node.ts'
 import { type Captured, captured, GREETING } from './captured.ts'
 
 async function served(
@@ -26,8 +32,15 @@ test('deploy sends the code without its types, and shows a dry run', async (t) =
   assert.partialDeepStrictEqual(node.last, { op: 'deploy', key: 'k', options })
   assert.ok(!JSON.stringify(node.last).includes('dryRun'))
   node.putting = async () => ({ ...WRITTEN, versions: [], value: { n: 2 } })
-  assert.match((await ask('deploy', 'k', file, '--dry-run')).out, /"n": 2\n\}\n.*Nothing was changed\.$/)
-  assert.partialDeepStrictEqual(node.last, { op: 'deploy', key: 'k', options: { ...options, dryRun: true } })
+  assert.match(
+    (await ask('deploy', 'k', file, '--dry-run')).out,
+    /"n": 2\n\}\n.*Nothing was changed\.$/
+  )
+  assert.partialDeepStrictEqual(node.last, {
+    op: 'deploy',
+    key: 'k',
+    options: { ...options, dryRun: true }
+  })
   node.putting = async () => ({ ...WRITTEN, versions: [] })
   assert.match((await ask('deploy', 'k', file)).out, /runs this code already/)
 })
@@ -95,12 +108,18 @@ test('set takes JSON, or else text', async (t) => {
 test('put says where nothing has changed, and where there are several versions', async (t) => {
   const { node, ask } = await served(t)
   node.putting = async () => ({ ...WRITTEN, versions: [], code: 'ab' })
-  assert.match((await ask('put', 'k', '--code', GREETING)).out, /^k is unchanged, because it has this code/)
+  assert.match(
+    (await ask('put', 'k', '--code', GREETING)).out,
+    /^k is unchanged, because it has this code/
+  )
   node.putting = async () => ({ ...WRITTEN, versions: [], code: 'ab', value: [1] })
   const kept = await ask('put', 'k', '--value', '1', '--update')
   assert.match(kept.out, /^k is unchanged, because its onUpdate kept it\n {2}answer +\[1\]/)
   node.putting = async () => ({ ...WRITTEN, concurrent: ['a:1', 'b:1'] })
-  assert.match((await ask('put', 'k', '--value', '1')).out, /2 concurrent versions.*\n {2}halley get k$/)
+  assert.match(
+    (await ask('put', 'k', '--value', '1')).out,
+    /2 concurrent versions.*\n {2}halley get k$/
+  )
   node.putting = async () => ({ ...WRITTEN, code: 'ab', concurrent: ['a:1', 'b:1'] })
   const updated = await ask('put', 'k', '--value', '1', '--update')
   assert.match(updated.out, /2 concurrent versions.*\n {2}halley get k$/)
@@ -121,9 +140,15 @@ test('the advice for concurrent versions never removes code', async (t) => {
     /halley deploy k FILE\n.*\n {2}halley put k --value … --update --context ctx\.1$/
   )
   assert.match(await advice(active, { ...active, handlers: [] }), /halley deploy k FILE$/)
-  assert.match((await ask('inspect', 'note/a')).out, /halley deploy FILE .*instance of the class note/)
+  assert.match(
+    (await ask('inspect', 'note/a')).out,
+    /halley deploy FILE .*instance of the class note/
+  )
   const upgradeFailure = { codeHash: 'ab', code: 'HANDLER_THREW' }
-  assert.match(await advice(active, { ...active, upgradeFailure }), /onUpgrade.*\n {2}halley deploy k FILE$/)
+  assert.match(
+    await advice(active, { ...active, upgradeFailure }),
+    /onUpgrade.*\n {2}halley deploy k FILE$/
+  )
   assert.match(await advice(active, plain), /halley set k VALUE --update$/)
 })
 

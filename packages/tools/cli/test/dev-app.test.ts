@@ -28,7 +28,10 @@ test('dev serves an application', async (t) => {
     await save('counter.ts', COUNTER)
     await dev.says('version 1')
     assert.equal(await call('counter', 'a', 'add'), '1')
-    await save('counter.ts', `import { readFileSync } from 'node:fs'\n${COUNTER}\nreadFileSync('x')`)
+    await save(
+      'counter.ts',
+      `import { readFileSync } from 'node:fs'\n${COUNTER}\nreadFileSync('x')`
+    )
     await dev.complains("objects cannot use Node's modules")
     assert.equal(await call('counter', 'a', 'add'), '2')
   })
@@ -39,39 +42,54 @@ test('dev serves an application', async (t) => {
     assert.equal(await call('other', 'a', 'one'), '1')
   })
 
-  await t.test('instances are spread over three nodes, and the first shows the logs of all', async () => {
-    await save(
-      'talker.ts',
-      "export default class { static ordered = false; n = 0; talk() { console.log('hi'); this.n++ } }"
-    )
-    await dev.says('as talker')
-    const coordinators = new Set<string>()
-    for (let id = 0; coordinators.size < 3; id++) {
-      const answer = await fetch(`${node}/v1/classes/talker/${id}/talk`, { method: 'POST' })
-      assert.equal(answer.status, 200)
-      const { coordinator } = (await answer.json()) as { coordinator: string }
-      if (coordinators.has(coordinator)) continue
-      coordinators.add(coordinator)
-      assert.match((await captured('logs', `talker/${id}`, '--node', node!)).out, /hi/)
+  await t.test(
+    'instances are spread over three nodes, and the first shows the logs of all',
+    async () => {
+      await save(
+        'talker.ts',
+        "export default class { static ordered = false; n = 0; talk() { console.log('hi'); this.n++ } }"
+      )
+      await dev.says('as talker')
+      const coordinators = new Set<string>()
+      for (let id = 0; coordinators.size < 3; id++) {
+        const answer = await fetch(`${node}/v1/classes/talker/${id}/talk`, { method: 'POST' })
+        assert.equal(answer.status, 200)
+        const { coordinator } = (await answer.json()) as { coordinator: string }
+        if (coordinators.has(coordinator)) continue
+        coordinators.add(coordinator)
+        assert.match((await captured('logs', `talker/${id}`, '--node', node!)).out, /hi/)
+      }
     }
-  })
+  )
 
   await t.test('the address of a page names its user', async () => {
     const page = `http://127.0.0.1:${port}`
     const headers = { referer: `${page}/?user=ann&claims={"role":"admin"}` }
-    const { jwt } = (await (await fetch(`${page}/halley.json`, { headers })).json()) as { jwt: string }
-    assert.deepEqual(JSON.parse(await call('counter', 'a', 'who', '--jwt', jwt)), ['dev#ann', 'admin'])
+    const { jwt } = (await (await fetch(`${page}/halley.json`, { headers })).json()) as {
+      jwt: string
+    }
+    assert.deepEqual(JSON.parse(await call('counter', 'a', 'who', '--jwt', jwt)), [
+      'dev#ann',
+      'admin'
+    ])
   })
 
   await t.test('only web files are served, and only to its own pages', async () => {
     const statusOf = async (path: string, headers = {}): Promise<number> => {
-      const [response] = await once(get({ host: '127.0.0.1', port, path, headers, agent: false }), 'response')
+      const [response] = await once(
+        get({ host: '127.0.0.1', port, path, headers, agent: false }),
+        'response'
+      )
       return response.resume().statusCode
     }
     assert.equal(await statusOf('/'), 200)
     for (const path of ['/tokens', '/.hidden.json', '/x/%2e%2e/index.html', '/%', '/missing.js'])
       assert.equal(await statusOf(path), 404, path)
-    for (const headers of [{ host: 'app.example' }, { origin: 'null' }, { 'sec-fetch-site': 'cross-site' }])
+    for (const headers of [
+      { host: 'app.example' },
+      { origin: 'null' },
+      { 'sec-fetch-site': 'cross-site' }
+    ])
       assert.equal(await statusOf('/halley.json', headers), 403)
   })
 
@@ -100,7 +118,8 @@ test('dev serves a page alone, at its base and with its headers', async (t) => {
   )
   await dev.complains('_headers:4 is ignored')
   // The policy would block an inline script.
-  const [, reloader] = /<script type="module" src="([^"]+)"><\/script>$/.exec(await index.text()) ?? []
+  const [, reloader] =
+    /<script type="module" src="([^"]+)"><\/script>$/.exec(await index.text()) ?? []
   assert.match(await (await page(reloader!)).text(), /location\.reload/)
   assert.match(await (await page('/game/page.js')).text(), /"started"\)/)
   assert.equal((await page('/_headers')).status, 404)
@@ -134,9 +153,19 @@ test('dev takes the origin of another server, and a real identity provider', asy
   const folder = temporaryFolder(t)
   const { publicKey, privateKey } = generateKeyPairSync('ed25519')
   await writeFile(join(folder, 'counter.ts'), COUNTER)
-  await writeFile(join(folder, 'keys.json'), JSON.stringify({ keys: [publicKey.export({ format: 'jwk' })] }))
+  await writeFile(
+    join(folder, 'keys.json'),
+    JSON.stringify({ keys: [publicKey.export({ format: 'jwk' })] })
+  )
   const origin = 'http://localhost:5173'
-  const provider = ['--jwt-keys', join(folder, 'keys.json'), '--jwt-issuer', 'id', '--jwt-audience', 'app']
+  const provider = [
+    '--jwt-keys',
+    join(folder, 'keys.json'),
+    '--jwt-issuer',
+    'id',
+    '--jwt-audience',
+    'app'
+  ]
   const dev = running(t, [
     'dev',
     folder,
@@ -152,7 +181,10 @@ test('dev takes the origin of another server, and a real identity provider', asy
   const claims = { iss: 'id', aud: 'app', sub: 'ann', role: 'admin', exp: 2 ** 32 }
   const jwt = await new SignJWT(claims).setProtectedHeader({ alg: 'EdDSA' }).sign(privateKey)
   const from = (origin: string) =>
-    fetch(`${node}/v1/classes/counter/a/who`, { method: 'POST', headers: { origin, 'halley-jwt': jwt } })
+    fetch(`${node}/v1/classes/counter/a/who`, {
+      method: 'POST',
+      headers: { origin, 'halley-jwt': jwt }
+    })
   assert.match(await (await from(origin)).text(), /"id#ann","admin"/)
   assert.match(await (await from('http://localhost:5174')).text(), /ORIGIN_FOREIGN/)
 })

@@ -25,7 +25,11 @@ async function fileOf(t: TestContext, code: string): Promise<string> {
 }
 
 /** Runs a script of commands. */
-async function scripted(t: TestContext, code: string, ...lines: readonly string[]): Promise<Captured> {
+async function scripted(
+  t: TestContext,
+  code: string,
+  ...lines: readonly string[]
+): Promise<Captured> {
   const [out, err]: [string[], string[]] = [[], []]
   const status = await run(['dev', await fileOf(t, code)], {
     input: Readable.from(lines.map((line) => `${line}\n`)),
@@ -37,7 +41,16 @@ async function scripted(t: TestContext, code: string, ...lines: readonly string[
 }
 
 test('a script gets the answers alone on standard output', async (t) => {
-  const { code, out } = await scripted(t, COUNTER, 'put {add: 2}', '', 'put {"add": 3}', 'get', 'exit', 'get')
+  const { code, out } = await scripted(
+    t,
+    COUNTER,
+    'put {add: 2}',
+    '',
+    'put {"add": 3}',
+    'get',
+    'exit',
+    'get'
+  )
   assert.deepEqual([code, out], [0, '{"count":2}\n{"count":5}\n5'])
 })
 
@@ -50,18 +63,33 @@ test('rows lists the first rows of an ordered object, and says why another has n
     err: () => {},
     colour: false
   })
-  assert.deepEqual(out.slice(1), ['"b/1"  {"key":"b/1"}\n"b/2"  {"key":"b/2"}\n2 of 3 rows', '0 of 3 rows'])
+  assert.deepEqual(out.slice(1), [
+    '"b/1"  {"key":"b/1"}\n"b/2"  {"key":"b/2"}\n2 of 3 rows',
+    '0 of 3 rows'
+  ])
   assert.match((await scripted(t, COUNTER, 'rows')).err, /start with --ordered/)
 })
 
 test('as chooses the user and the claims', async (t) => {
   const who = 'export default { onGet: ({ user = null, claims = null }) => [user, claims] }'
-  const { out } = await scripted(t, who, 'as ann {role: "admin"}', 'n3 get', 'as bo', 'get', 'as', 'get')
+  const { out } = await scripted(
+    t,
+    who,
+    'as ann {role: "admin"}',
+    'n3 get',
+    'as bo',
+    'get',
+    'as',
+    'get'
+  )
   assert.equal(out, '["ann",{"role":"admin"}]\n["bo",null]\n[null,null]')
 })
 
 test('dev and try take --user and --claims', async (t) => {
-  const file = await fileOf(t, 'export default { onGet: ({ user, claims }) => user + " is " + claims.role }')
+  const file = await fileOf(
+    t,
+    'export default { onGet: ({ user, claims }) => user + " is " + claims.role }'
+  )
   for (const command of ['dev', 'try']) {
     const out: string[] = []
     await run([command, file, '--user', 'ann', '--claims', '{"role": "admin"}'], {
@@ -97,7 +125,16 @@ test('values are read as people type them', async (t) => {
 
 test('what fails says why, names the line of the code, and fails the script', async (t) => {
   const faulty = 'export default {\n  onGet() { return this.x.y },\n  onUpdate() { return null }\n}'
-  const { code, out, err } = await scripted(t, faulty, 'get', 'put 5', 'put {a: }', 'put', 'fly', 'advance 5')
+  const { code, out, err } = await scripted(
+    t,
+    faulty,
+    'get',
+    'put 5',
+    'put {a: }',
+    'put',
+    'fly',
+    'advance 5'
+  )
   assert.deepEqual([code, out], [1, ''])
   assert.match(err, /counter\.aso\.js:2:26: onGet threw TypeError: .*\(HANDLER_THREW\)/)
   assert.match(
@@ -108,10 +145,22 @@ test('what fails says why, names the line of the code, and fails the script', as
 })
 
 test('a split network takes writes on both sides, and merges them when it heals', async (t) => {
-  const lines = ['split', 'put {add: 1}', 'SIDE put {add: 2}', 'heal', 'advance 2m', 'get', 'replicas']
+  const lines = [
+    'split',
+    'put {add: 1}',
+    'SIDE put {add: 2}',
+    'heal',
+    'advance 2m',
+    'get',
+    'replicas'
+  ]
   const split = await scripted(t, COUNTER, 'split')
   const [, other = ''] = /cannot reach (n\d)/.exec(split.err) ?? []
-  const { code, out, err } = await scripted(t, COUNTER, ...lines.map((line) => line.replace('SIDE', other)))
+  const { code, out, err } = await scripted(
+    t,
+    COUNTER,
+    ...lines.map((line) => line.replace('SIDE', other))
+  )
   assert.equal(code, 0, err)
   assert.match(out, /^\{"count":1\}\n\{"count":2\}\n3\n(?: {2}n\d {2}\S+ {2}\{"count":3\}\n?){3}$/)
 })
@@ -128,7 +177,14 @@ test('timers run as time passes, and their log is printed', async (t) => {
 })
 
 test('an object without an onUpdate takes no value, and any node may delete it', async (t) => {
-  const { out, err } = await scripted(t, 'export default { n: 1 }', 'put plain', 'get', 'n1 delete', 'get')
+  const { out, err } = await scripted(
+    t,
+    'export default { n: 1 }',
+    'put plain',
+    'get',
+    'n1 delete',
+    'get'
+  )
   assert.equal(out, '{"n":1}')
   assert.match(err, /has no onUpdate.*\(REFUSED\)\n.*there is no object/)
 })

@@ -48,7 +48,9 @@ test('what was exported is imported as it was, all or single keys', async (t) =>
 
   node.asked.length = 0
   assert.equal((await run('import', file, 'pair', '--if-absent')).out, 'imported 1 object')
-  assert.deepEqual(imported(), [{ op: 'import', ...PAGES.second?.objects[0], options: { ifAbsent: true } }])
+  assert.deepEqual(imported(), [
+    { op: 'import', ...PAGES.second?.objects[0], options: { ifAbsent: true } }
+  ])
   assert.match((await run('import', file, 'pair', 'pear')).err, /no object pear \(KEY_ABSENT\)/)
   assert.equal(imported().length, 1)
 })
@@ -138,8 +140,14 @@ test('a state may come as CBOR, if it is a valid value', async (t) => {
   const cbor = (hex: string) => Buffer.from(hex, 'hex').toString('base64')
   const bad = [1, '', cbor('82'), cbor('0101'), cbor('a2616101616102')].map((cbor) => ({ cbor }))
   const versions = [{ cbor: cbor('a1616101') }, { cbor: cbor('01'), value: 1 }, ...bad]
-  const body = JSON.stringify({ objects: versions.map((version, at) => ({ key: `${at}`, ...version })) })
-  await fetch(`${url}/v1/import`, { method: 'POST', headers: { 'content-type': 'application/json' }, body })
+  const body = JSON.stringify({
+    objects: versions.map((version, at) => ({ key: `${at}`, ...version }))
+  })
+  await fetch(`${url}/v1/import`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body
+  })
   assert.deepEqual(
     imported().map(({ key, versions }) => [key, versions]),
     [['0', [{ value: { a: 1 } }]]]
@@ -160,12 +168,18 @@ test('one bad object does not spoil its batch', async (t) => {
     { key: '', value: 1 },
     { key: 'c', value: 1, more: 1 }
   ]
-  const { results } = (await (await post({ objects })).json()) as { results: { error?: { code: string } }[] }
+  const { results } = (await (await post({ objects })).json()) as {
+    results: { error?: { code: string } }[]
+  }
   assert.deepEqual(
     results.map(({ error }) => error?.code),
     [undefined, 'REQUEST_INVALID', 'KEY_INVALID', 'REQUEST_INVALID']
   )
-  for (const body of [{ objects: [1] }, { objects, key: 'a' }, { objects: Array(129).fill(objects[0]) }])
+  for (const body of [
+    { objects: [1] },
+    { objects, key: 'a' },
+    { objects: Array(129).fill(objects[0]) }
+  ])
     assert.equal((await post(body)).status, 400)
   assert.deepEqual(
     imported().map(({ key }) => key),

@@ -58,13 +58,19 @@ test('commands use the next node while the first is down, unless they would chan
   for (const command of ['status', 'keys', 'peers', 'hints']) {
     const { code, err } = await halley(command)
     assert.equal(code, 0)
-    assert.equal(err, `halley: ${down} does not answer, so ${second.url.slice(0, -1)} is asked instead`)
+    assert.equal(
+      err,
+      `halley: ${down} does not answer, so ${second.url.slice(0, -1)} is asked instead`
+    )
   }
   second.seen.length = 0
   for (const args of [['compact'], ['leave', '--self'], ['repair', '--drop-set-aside']])
     assert.match((await halley(...args)).err, /NODE_UNREACHABLE/)
   assert.deepEqual(second.seen, [])
-  assert.match((await through(down, `${down}/b`)('health')).err, /no node answers at .*; nor at .*\/b/)
+  assert.match(
+    (await through(down, `${down}/b`)('health')).err,
+    /no node answers at .*; nor at .*\/b/
+  )
 })
 
 test('the commands of the tracker pass over nodes that run none', async (t) => {
@@ -89,7 +95,9 @@ test('a node that is paused gets no write', async (t) => {
 
 test('a node that is busy leaves reads and writes to the next', async (t) => {
   const { first, halley } = await setUp(t)
-  const busy = JSON.stringify({ error: { code: 'BUSY', message: 'too many requests are in flight' } })
+  const busy = JSON.stringify({
+    error: { code: 'BUSY', message: 'too many requests are in flight' }
+  })
   first.handle = (path, response, pass) =>
     path === '/healthz'
       ? pass()
@@ -102,7 +110,11 @@ test('a node that is busy leaves reads and writes to the next', async (t) => {
 test('a write whose answer is lost is repeated with its id, or not at all', async (t) => {
   const { first, second, file, halley } = await setUp(t)
   await halley('deploy', file('counter.ts', COUNTER), '--no-save')
-  await halley('deploy', file('counter.ts', COUNTER.replace('count = 0', 'count = 0; more = 0')), '--no-save')
+  await halley(
+    'deploy',
+    file('counter.ts', COUNTER.replace('count = 0', 'count = 0; more = 0')),
+    '--no-save'
+  )
   loseAnswers(first, '/v1/classes/counter/')
   assert.equal((await halley('call', 'counter', 'a', 'add')).out, '1')
   assert.ok(second.seen.includes('POST /v1/classes/counter/a/add'))

@@ -21,7 +21,9 @@ async function listener(t: TestContext): Promise<{ url: string; put: unknown[] }
   const server = createServer(async (request, response) => {
     const body = await text(request)
     put.push(body === '' ? request.url : JSON.parse(body))
-    response.end('{"versions": [], "value": null, "usage": {"instructions": 0, "steps": 0, "memory": 0}}')
+    response.end(
+      '{"versions": [], "value": null, "usage": {"instructions": 0, "steps": 0, "memory": 0}}'
+    )
   }).listen(0, '127.0.0.1')
   t.after(() => server.close())
   await once(server, 'listening')
@@ -96,9 +98,17 @@ test('a file beyond a limit is refused before it is parsed', async (t) => {
   const objects = `[${'{},'.repeat(1_100_000)}`
   for (const [content, command, error] of [
     [objects, ['put', 'a', '--value-file'], /large has 1100002 JSON values.*VALUE_TOO_LARGE/],
-    [`{"halley":"export"}\n{"key":"a","value":${objects}`, ['import'], /line 2: "value" has 1100002 JSON/],
+    [
+      `{"halley":"export"}\n{"key":"a","value":${objects}`,
+      ['import'],
+      /line 2: "value" has 1100002 JSON/
+    ],
     [`\n${'x'.repeat(145 * 1024 * 1024)}`, ['import'], /line 2: it is longer than 144 MiB/],
-    ['x'.repeat(2 * 1024 * 1024), ['tracker', 'deny', '--file'], /has a line that is longer than 1 MiB/]
+    [
+      'x'.repeat(2 * 1024 * 1024),
+      ['tracker', 'deny', '--file'],
+      /has a line that is longer than 1 MiB/
+    ]
   ] as const) {
     await writeFile(file, content)
     assert.match((await captured(...command, file, '--node', url)).err, error)

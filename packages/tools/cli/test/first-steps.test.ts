@@ -15,7 +15,9 @@ import { captured, running } from './captured.ts'
 
 test('the help of every command fits 80 columns', async () => {
   const below = ({ commands }: Command): string[][] =>
-    commands.flatMap((command) => [[], ...below(command)].map((words) => [command.name(), ...words]))
+    commands.flatMap((command) =>
+      [[], ...below(command)].map((words) => [command.name(), ...words])
+    )
   const program = createProgram({ out: assert.fail, err: assert.fail, colour: false }, [])
   const lines: string[] = []
   for (const words of [[], ['serve', 'web-cache'], ...below(program)]) {
@@ -39,7 +41,10 @@ test('a node', async (t) => {
     const codeWith = (name: string) => `export default { onget: 1, ${name}() { return false } }`
     const file = join(temporaryFolder(t), 'note.aso.js')
     await writeFile(file, codeWith('onGte'))
-    for (const { code, err } of [await ask('put', 'a', '--code', file), await ask('deploy', 'b', file)]) {
+    for (const { code, err } of [
+      await ask('put', 'a', '--code', file),
+      await ask('deploy', 'b', file)
+    ]) {
       assert.equal(code, 1)
       assert.match(err, /onGte is not a handler: write onGet/)
     }
@@ -76,14 +81,20 @@ test('a node', async (t) => {
     assert.match((await ask('deploy', 'box', file)).err, /onGet counts.*CONFLICT/)
     const { out, err } = await ask('deploy', 'tried', file, '--dry-run', '--json')
     assert.deepEqual([JSON.parse(out).warnings.length, err], [1, ''])
-    assert.match((await ask('put', 'counter', '--code', file)).err, /fix\.aso\.js:1:\d+: onGet counts/)
+    assert.match(
+      (await ask('put', 'counter', '--code', file)).err,
+      /fix\.aso\.js:1:\d+: onGet counts/
+    )
     assert.equal((await ask('put', 'counter', '--code', file, '--ordered')).err, '')
   })
 
   await t.test('shows the limits and budgets that apply to each object', async () => {
     const code = 'export default { onGet: () => 1 }'
     await node.put('put', { code })
-    assert.match((await ask('inspect', 'put')).out, /of 102,400 bytes.* 100,000 instructions.*µs of CPU/s)
+    assert.match(
+      (await ask('inspect', 'put')).out,
+      /of 102,400 bytes.* 100,000 instructions.*µs of CPU/s
+    )
     await node.deploy('deployed', { code })
     await node.ordered.deploy('deployed', { code })
     for (const flags of [[], ['--ordered']]) {

@@ -15,7 +15,10 @@ test('a node started with nohup survives the end of its terminal', { skip }, asy
   process.kill(-child.pid, 'SIGHUP')
   // A node that stops takes no new connections.
   for (let times = 0; times < 20; times++)
-    assert.equal((await fetch(`${child.http}/healthz`, { headers: { connection: 'close' } })).status, 200)
+    assert.equal(
+      (await fetch(`${child.http}/healthz`, { headers: { connection: 'close' } })).status,
+      200
+    )
 })
 
 const script = spawnSync('script', ['--version']).status === 0
@@ -35,10 +38,23 @@ interface Started {
 }
 
 /** A node in a session of its own, by `command`. */
-async function started(t: TestContext, command: readonly string[], inTerminal = false): Promise<Started> {
+async function started(
+  t: TestContext,
+  command: readonly string[],
+  inTerminal = false
+): Promise<Started> {
   const folder = temporaryFolder(t)
   const said = () => readFile(join(folder, 'out'), 'utf8').catch(() => '')
-  const all = [...command, LAUNCHER, 'start', '--json', '--data', join(folder, 'd'), '--http', '127.0.0.1:0']
+  const all = [
+    ...command,
+    LAUNCHER,
+    'start',
+    '--json',
+    '--data',
+    join(folder, 'd'),
+    '--http',
+    '127.0.0.1:0'
+  ]
   const line = `exec ${all.map((word) => `'${word}'`).join(' ')} > '${join(folder, 'out')}'`
   const [program, ...args] = inTerminal ? ['script', '-qfc', line, '/dev/null'] : ['sh', '-c', line]
   // The tests themselves may run under nohup.

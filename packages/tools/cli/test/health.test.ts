@@ -31,7 +31,9 @@ test('--check fails while the quorums are unmet, and when only the groups have n
   t.after(() => second.stop())
   await first.ordered.set('lock', 1)
   await until(async () =>
-    (await first.ordered.groups()).every(({ state, members }) => state === 'serving' && members.length === 2)
+    (await first.ordered.groups()).every(
+      ({ state, members }) => state === 'serving' && members.length === 2
+    )
   )
   assert.equal((await captured('health', '--check', '--node', url)).code, 0)
   // Unlike a stop, this hands nothing over.
@@ -44,7 +46,10 @@ test('--check fails while the quorums are unmet, and when only the groups have n
 test('a request for more nodes than there are does not fail --check', async (t) => {
   const node = await createNode({ n: 1, r: 1, w: 1, workers: 0 })
   const url = await urlOf(t, node)
-  assert.match((await captured('set', 'z', '1', '--n', '3', '--w', '3', '--node', url)).err, /QUORUM_UNMET/)
+  assert.match(
+    (await captured('set', 'z', '1', '--n', '3', '--w', '3', '--node', url)).err,
+    /QUORUM_UNMET/
+  )
   await until(() => /requests fail/.test(node.status().warnings.join()))
   assert.equal((await captured('health', '--check', '--node', url)).code, 0)
 })
@@ -64,7 +69,10 @@ test('a member that restarts alone names its peer, and only a first node is advi
   assert.match(await restarted.says('a read needs'), /start the other nodes$/)
   assert.match(await first.says('a read needs'), /--n 1 --r 1 --w 1$/)
   const url = /http:\S+/.exec(await restarted.says('HTTP'))![0]
-  assert.match((await captured('get', 'key', '--node', url)).err, new RegExp(`cannot reach ${peer.id}`))
+  assert.match(
+    (await captured('get', 'key', '--node', url)).err,
+    new RegExp(`cannot reach ${peer.id}`)
+  )
 })
 
 test('a first node warns of its missing backup only until the others have started', async (t) => {
@@ -81,7 +89,8 @@ test('a first node warns of its missing backup only until the others have starte
   ])
   const url = /http:\S+/.exec(await first.says('HTTP'))![0]
   const address = /\/ip4\S+/.exec(await first.says('/ip4/127.0.0.1'))![0]
-  const warns = async () => /too few nodes are connected/.test((await captured('health', '--node', url)).out)
+  const warns = async () =>
+    /too few nodes are connected/.test((await captured('health', '--node', url)).out)
   await until(warns)
   const second = await createNode({ workers: 0, bootstrap: [address] })
   t.after(() => second.stop())
@@ -100,5 +109,6 @@ test('a lost majority is stated once', async (t) => {
   await second.libp2p.stop()
   await until(async () => (await first.ordered.groups()).every(({ state }) => state === 'lost'))
   const { out } = await captured('health', '--node', url)
-  for (const words of ['no majority', 'halley recover']) assert.equal(out.split(words).length, 2, out)
+  for (const words of ['no majority', 'halley recover'])
+    assert.equal(out.split(words).length, 2, out)
 })

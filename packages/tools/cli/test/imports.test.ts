@@ -39,7 +39,13 @@ async function cluster(t: TestContext) {
   t.after(() => gateway.stop().then(() => node.stop()))
   const [saves, file] = [join(folder, 'saves'), join(folder, 'lines.jsonl')]
   const halley = (command: string, ...args: string[]) =>
-    captured(command, ...args, ...(command === 'export' ? [] : ['--saves', saves]), '--node', gateway.url)
+    captured(
+      command,
+      ...args,
+      ...(command === 'export' ? [] : ['--saves', saves]),
+      '--node',
+      gateway.url
+    )
   const write = (lines: readonly object[]): string => {
     writeFileSync(file, lines.map((line) => `${JSON.stringify(line)}\n`).join(''))
     return file
@@ -66,7 +72,12 @@ test('a line that is written by hand becomes an instance, and undo takes it back
   await deployAll()
   const file = write([
     { key: 'issue/7', ordered: true, value: { title: 'old', votes: 4, assignee: 'Ada' } },
-    { key: 'issue/8', ordered: true, value: { state: 'closed' }, rows: [{ key: 'first', value: 2 }] },
+    {
+      key: 'issue/8',
+      ordered: true,
+      value: { state: 'closed' },
+      rows: [{ key: 'first', value: 2 }]
+    },
     { key: 'tally/a', value: { count: 5 } },
     { key: 'other/1', ordered: true, value: 1 }
   ])
@@ -91,29 +102,43 @@ test('an import warns of repeated keys, and of values whose types it cannot chec
   const { node, halley, write } = await cluster(t)
   const code = await classCode('export default class { tags: string[] = []; at = new Date(0) }')
   await node.classes.deploy('item', { code })
-  const warnings = async (...lines: object[]) => (await halley('import', write(lines), '--no-save')).err
+  const warnings = async (...lines: object[]) =>
+    (await halley('import', write(lines), '--no-save')).err
   const item = (value: object) => ({ key: 'item/a', ordered: true, value })
   const at = { $object: ['Date', '2026-01-31T12:00:00Z'] }
   const plain = { key: 'a', value: { tags: [1] } }
   assert.equal(await warnings(item({ tags: [], at }), plain, { ...plain, ordered: true }), '')
   assert.match(await warnings(item({ tags: [1] })), /item, such as tags, are not checked/)
-  assert.match(await warnings(plain, item({}), plain, item({})), /in 2 lines, first in line 3 \(a\)/)
+  assert.match(
+    await warnings(plain, item({}), plain, item({})),
+    /in 2 lines, first in line 3 \(a\)/
+  )
 })
 
 test('exported objects under the name of a class are stored, with a warning', async (t) => {
   const { node, halley, write, deployAll } = await cluster(t)
   await deployAll()
-  const lost = { code: stubOf({ version: 9, hash: sha256('other') }), handlers: ['onGet'], owner: 'a' }
+  const lost = {
+    code: stubOf({ version: 9, hash: sha256('other') }),
+    handlers: ['onGet'],
+    owner: 'a'
+  }
   const lines = [
     [{ key: 'issue/1', value: 1 }, /issue\/1 .*add "ordered": true/],
     [{ key: 'tally/a', ordered: true, value: 2 }, /tally\/a .*leave out "ordered"/],
     [{ key: 'issue/2', ordered: true, value: 3, owner: 'a' }, /issue\/2: .*blocks an instance/],
-    [{ key: 'flow/1', ordered: true, value: {}, ...lost }, /flow\/1: the code of this run is neither/]
+    [
+      { key: 'flow/1', ordered: true, value: {}, ...lost },
+      /flow\/1: the code of this run is neither/
+    ]
   ] as const
   const { out, err } = await halley('import', write(lines.map(([line]) => line)))
   assert.equal(out, 'imported 4 objects')
   for (const [, warning] of lines) assert.match(err, warning)
-  assert.deepEqual([(await node.get('issue/1')).value, (await node.ordered.get('tally/a')).value], [1, 2])
+  assert.deepEqual(
+    [(await node.get('issue/1')).value, (await node.ordered.get('tally/a')).value],
+    [1, 2]
+  )
 })
 
 test('an undo keeps what is written meanwhile to objects without a class', async (t) => {
@@ -142,7 +167,10 @@ test('an undo keeps what is written meanwhile to objects without a class', async
     if (path.includes('whileHeld')) written ??= writeAll()
     // This write comes between the two steps of a deletion.
     const store = stores[Number(path.startsWith('/v1/ordered/'))]!
-    void Promise.all([written, path.includes('last?') && store.set('new, written last', 'kept')]).then(pass)
+    void Promise.all([
+      written,
+      path.includes('last?') && store.set('new, written last', 'kept')
+    ]).then(pass)
   }
   const { code, err } = await captured('undo', '--yes', '--saves', saves, '--node', proxy.url)
   assert.match(err, /6 objects have changed during the undo.*old, written/)
@@ -170,8 +198,14 @@ test('an object that had its key before the class comes back as it was, and a se
   await node.set('issue/3', 3)
   await deployAll()
   assert.equal((await halley('import', write(await exported()))).code, 0)
-  assert.deepEqual([(await node.ordered.get('issue/2')).value, (await node.get('issue/3')).value], [2, 3])
-  await assert.rejects(call('issue/1', 'read'), { code: 'NOT_AN_INSTANCE', message: /import it again/ })
+  assert.deepEqual(
+    [(await node.ordered.get('issue/2')).value, (await node.get('issue/3')).value],
+    [2, 3]
+  )
+  await assert.rejects(call('issue/1', 'read'), {
+    code: 'NOT_AN_INSTANCE',
+    message: /import it again/
+  })
   await halley('import', write(seed))
   assert.deepEqual(await call('issue/1', 'read'), ['early', 'open', 0, null, 1])
 })
@@ -184,7 +218,10 @@ test('an instance from another cluster works at once, with the code of this one'
   await there.call('counter/a', 'add')
   const lines = await there.exported()
   assert.equal((await here.halley('import', here.write(lines), 'counter/a')).code, 0)
-  assert.deepEqual([await here.call('counter/a', 'edition'), await here.call('counter/a', 'add')], [3, 2])
+  assert.deepEqual(
+    [await here.call('counter/a', 'edition'), await here.call('counter/a', 'add')],
+    [3, 2]
+  )
 })
 
 test('named keys bring the code and the classes that they need, and no others', async (t) => {
@@ -200,7 +237,10 @@ test('named keys bring the code and the classes that they need, and no others', 
   for (const command of ['import', 'restore']) {
     const { node, halley, write, call } = await cluster(t)
     await node.classes.deploy('flow', { code: await waiting('here') })
-    assert.equal((await halley(command, write(lines), 'flow/a', 'counter/a')).out, 'imported 2 objects')
+    assert.equal(
+      (await halley(command, write(lines), 'flow/a', 'counter/a')).out,
+      'imported 2 objects'
+    )
     const run = node.workflow('flow', 'a')
     await run.signal('go', 1)
     assert.deepEqual([await run.result(), await call('counter/a', 'add')], ['there', 2])
@@ -214,7 +254,9 @@ test('named keys bring the code and the classes that they need, and no others', 
 test('a refused request does not create the groups', async (t) => {
   const { node } = await cluster(t)
   await assert.rejects(node.ordered.import('a', []), { code: 'REQUEST_INVALID' })
-  await assert.rejects(node.classes.deploy('a', { code: 'export default {}' }), { code: 'CODE_INVALID' })
+  await assert.rejects(node.classes.deploy('a', { code: 'export default {}' }), {
+    code: 'CODE_INVALID'
+  })
   await assert.rejects(node.classes.remove('a'), { code: 'CLASS_UNKNOWN' })
   await assert.rejects(node.classes.rollback('a'), { code: 'CLASS_UNKNOWN' })
   await assert.rejects(node.ordered.cut({ leaseMs: 0, above: -1 }), { code: 'REQUEST_INVALID' })
@@ -267,7 +309,9 @@ test('a refused request changes nothing', async (t) => {
   })
 
   const command = (...args: [string, ...string[]]) =>
-    halley(...args).then(({ code, err }) => (code === 0 ? undefined : Promise.reject(new Error(err))))
+    halley(...args).then(({ code, err }) =>
+      code === 0 ? undefined : Promise.reject(new Error(err))
+    )
   const good = Array.from({ length: 499 }, (_, at) => ({
     key: `good ${at}`,
     ordered: at % 2 === 0,
@@ -277,7 +321,8 @@ test('a refused request changes nothing', async (t) => {
     (line: object, before: readonly object[] = good.slice(0, 2)) =>
     () =>
       command('import', write([...before, line]))
-  const seed = (value: unknown, more = {}) => after({ key: 'issue/9', ordered: true, value, ...more })
+  const seed = (value: unknown, more = {}) =>
+    after({ key: 'issue/9', ordered: true, value, ...more })
   const library =
     (versions: unknown, options = {}, key = 'seat') =>
     () =>
@@ -309,11 +354,17 @@ test('a refused request changes nothing', async (t) => {
     [/line 500 \(bad\).*unknown property "vlaue"/, after({ key: 'bad', vlaue: 1 }, good)],
     [/line 3 .*"expiresAt"/, after({ key: 'bad', value: 1, expiresAt: 'soon' })],
     [/only an ordered object has rows/, after({ key: 'bad', value: 1, rows })],
-    [/part 0 has to come before/, after({ key: 'bad', ordered: true, series: 'a', part: 1, value: 1 })],
+    [
+      /part 0 has to come before/,
+      after({ key: 'bad', ordered: true, series: 'a', part: 1, value: 1 })
+    ],
     [/a send has to have/, after({ send: 'a', from: 'seat' })],
     [/no "value"/, after({ key: 'bad' }, foreign)],
     [/no "value"/, () => command('restore', write([...foreign, { key: 'bad' }]))],
-    [/no object absent to resume after/, () => command('import', write(foreign), '--after', 'absent')],
+    [
+      /no object absent to resume after/,
+      () => command('import', write(foreign), '--after', 'absent')
+    ],
     [/of the other kind/, () => command('import', write(conflicting))],
     [/of the other kind/, () => command('restore', write(conflicting), '--keep-code')],
     [/of another kind/, () => command('restore', write(conflicting), '--class', 'tally', '--yes')],
@@ -338,7 +389,10 @@ test('a refused request changes nothing', async (t) => {
     [/instance of a class/, () => ordered.put('issue/9', { value: {} })],
     [/instance of a class/, () => ordered.deploy('issue/9', { code: 'export default {}' })],
 
-    [/cannot change their kind/, async () => classes.deploy('tally', { code: await counterCode(2) })],
+    [
+      /cannot change their kind/,
+      async () => classes.deploy('tally', { code: await counterCode(2) })
+    ],
     [/name of a workflow/, async () => classes.deploy('flow', { code: await counterCode(2) })],
     [/share is 0/, async () => classes.deploy('new', { code: await counterCode(2), percent: 0 })],
     [

@@ -38,7 +38,11 @@ for (const command of [['init'], ['lab', 'init']])
   test(`${command.join(' ')} makes a project that compiles [release]`, async (t) => {
     const folder = join(await folderWithPackages(t), 'word-count')
     assert.equal((await captured(...command, folder)).code, 0)
-    const checked = spawnSync('npm run --silent types', { cwd: folder, encoding: 'utf8', shell: true })
+    const checked = spawnSync('npm run --silent types', {
+      cwd: folder,
+      encoding: 'utf8',
+      shell: true
+    })
     assert.deepEqual([checked.stdout, checked.status], ['', 0])
   })
 
@@ -50,7 +54,16 @@ test('lab init makes a project whose protocol runs', async (t) => {
 
   const file = join(folder, 'experiment.yaml')
   await writeFile(file, (await readFile(file, 'utf8')).replace('seeds: 3', 'seeds: 1'))
-  const ran = await captured('lab', 'run', file, '--json', '--threads', '1', '--out', join(folder, 'results'))
+  const ran = await captured(
+    'lab',
+    'run',
+    file,
+    '--json',
+    '--threads',
+    '1',
+    '--out',
+    join(folder, 'results')
+  )
   const [kademlia, nearby] = JSON.parse(ran.out).variants.map(
     ({ runs }: { runs: { metrics: Record<string, number> }[] }) => runs[0]?.metrics['latency.mean']
   )
@@ -73,7 +86,11 @@ async function prepare(t: TestContext, others: string[], env: NodeJS.ProcessEnv 
   for (const path of [...shipped, ...others]) await cp(join(ROOT, path), join(folder, path))
   await cp(join(ROOT, 'package.json'), join(folder, 'package.json'))
   await mkdir(join(folder, 'dist/program'), { recursive: true })
-  const { status, stderr } = spawnSync(process.execPath, ['build.js'], { cwd: folder, env, encoding: 'utf8' })
+  const { status, stderr } = spawnSync(process.execPath, ['build.js'], {
+    cwd: folder,
+    env,
+    encoding: 'utf8'
+  })
   return { status, stderr, dist: await readdir(join(folder, 'dist')) }
 }
 
@@ -103,7 +120,10 @@ test('the name of the project replaces that of the template everywhere', async (
     await readFile(join(folder, 'README.md'), 'utf8'),
     /halley deploy word-count word-count\.aso\.ts/
   )
-  assert.doesNotMatch(await readFile(join(folder, 'word-count.test.ts'), 'utf8'), /'tally'|tally\.aso/)
+  assert.doesNotMatch(
+    await readFile(join(folder, 'word-count.test.ts'), 'utf8'),
+    /'tally'|tally\.aso/
+  )
 })
 
 test('without a name, init makes an application', async (t) => {

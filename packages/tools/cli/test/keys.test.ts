@@ -51,7 +51,10 @@ test('keys sends the prefix as it was typed, and prints no control characters', 
     / {2}\$'100% & a\+b=\\342\\200\\2561'\n.* 1 object whose keys begin with "100% & a\+b"$/
   )
   assert.match((await run('é?#/..')).out, / {2}é\?#\/\.\.\n/)
-  assert.equal((await run('none')).out, 'this node has no copies of objects whose keys begin with "none"')
+  assert.equal(
+    (await run('none')).out,
+    'this node has no copies of objects whose keys begin with "none"'
+  )
   assert.equal((await run('none', '--json')).out, '')
 })
 

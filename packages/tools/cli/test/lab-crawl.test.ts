@@ -25,9 +25,19 @@ test('a Mainline network is crawled from one of its nodes', async (t) => {
   const nodes: ForeignNode[] = []
   t.after(() => Promise.all(nodes.map(destroy)))
   const address = (at: number) => `127.0.0.1:${nodes[at]?.address().port}`
-  for (let at = 0; at < NODES; at++) nodes.push(await foreignNode(at === 0 ? [] : [address(at >> 1)]))
+  for (let at = 0; at < NODES; at++)
+    nodes.push(await foreignNode(at === 0 ? [] : [address(at >> 1)]))
   const out = join(temporaryFolder(t), 'crawl')
-  const crawled = await captured('lab', 'crawl', '--mainline', address(3), '--rate', '1000', '--out', out)
+  const crawled = await captured(
+    'lab',
+    'crawl',
+    '--mainline',
+    address(3),
+    '--rate',
+    '1000',
+    '--out',
+    out
+  )
   assert.equal(crawled.code, 0, crawled.err)
   assert.match(crawled.out, new RegExp(`^${NODES} nodes found, ${NODES} of them answered\n`))
   const lines = (await readFile(join(out, 'nodes.jsonl'), 'utf8')).trimEnd().split('\n')
@@ -38,7 +48,9 @@ test('a Mainline network is crawled from one of its nodes', async (t) => {
   assert.doesNotMatch(crawled.out, /Warnings/)
   assert.match(crawled.out, /^ +software +nodes$/m)
   const limited = ['--rate', '1000', '--limit', '2', '--out', `${out}-part`, '--json']
-  const part = JSON.parse((await captured('lab', 'crawl', '--mainline', address(3), ...limited)).out)
+  const part = JSON.parse(
+    (await captured('lab', 'crawl', '--mainline', address(3), ...limited)).out
+  )
   assert.partialDeepStrictEqual(part.settings, { protocol: 'mainline', rate: 1_000, limit: 2 })
   assert.match(part.warnings[0].text, /ended at its limit of 2 nodes/)
   const manifest = JSON.parse(await readFile(join(part.folder, 'manifest.json'), 'utf8'))
@@ -65,33 +77,65 @@ test(
     }
     await until(() => gateway.nodes() === 35, 'the gateway to know its clients')
     const out = join(temporaryFolder(t), 'crawl')
-    await captured('lab', 'crawl', '--mainline', gateway.addresses[0]!, '--rate', '1000', '--out', out)
+    await captured(
+      'lab',
+      'crawl',
+      '--mainline',
+      gateway.addresses[0]!,
+      '--rate',
+      '1000',
+      '--out',
+      out
+    )
     const lines = (await readFile(join(out, 'nodes.jsonl'), 'utf8')).trimEnd().split('\n')
     assert.equal(lines.length, 1 + 35)
   }
 )
 
-test('Mainline is crawled by IPv6, and a gateway that names nobody has no empty table', six, async (t) => {
-  const crawl = async (more: object) => {
-    const stores = { swarms: new MemorySwarms(), items: new MemoryItems() }
-    const gateway = await startMainline({ ...stores, listen: ['[::1]:0'], ...more })
-    t.after(() => gateway.stop())
-    const other = await startMainline({ ...stores, listen: ['[::1]:0'], bootstrap: gateway.addresses })
-    t.after(() => other.stop())
-    await until(() => gateway.nodes() === 1 && other.nodes() === 1, 'the nodes to know each other')
-    const out = join(temporaryFolder(t), 'crawl')
-    return captured('lab', 'crawl', '--mainline', gateway.addresses[0]!, '--rate', '1000', '--out', out)
+test(
+  'Mainline is crawled by IPv6, and a gateway that names nobody has no empty table',
+  six,
+  async (t) => {
+    const crawl = async (more: object) => {
+      const stores = { swarms: new MemorySwarms(), items: new MemoryItems() }
+      const gateway = await startMainline({ ...stores, listen: ['[::1]:0'], ...more })
+      t.after(() => gateway.stop())
+      const other = await startMainline({
+        ...stores,
+        listen: ['[::1]:0'],
+        bootstrap: gateway.addresses
+      })
+      t.after(() => other.stop())
+      await until(
+        () => gateway.nodes() === 1 && other.nodes() === 1,
+        'the nodes to know each other'
+      )
+      const out = join(temporaryFolder(t), 'crawl')
+      return captured(
+        'lab',
+        'crawl',
+        '--mainline',
+        gateway.addresses[0]!,
+        '--rate',
+        '1000',
+        '--out',
+        out
+      )
+    }
+    assert.match((await crawl({})).out, /^2 nodes found, 2 of them answered\n +up +READ +2\n/)
+    const { out } = await crawl({ proximity: { now: Date.now, secret: () => '' } })
+    assert.match(out, /up +NO_ENTRIES +1\n.*gateway with proximity/s)
+    assert.doesNotMatch(out, /empty|entries\.mean +0/)
   }
-  assert.match((await crawl({})).out, /^2 nodes found, 2 of them answered\n +up +READ +2\n/)
-  const { out } = await crawl({ proximity: { now: Date.now, secret: () => '' } })
-  assert.match(out, /up +NO_ENTRIES +1\n.*gateway with proximity/s)
-  assert.doesNotMatch(out, /empty|entries\.mean +0/)
-})
+)
 
 test('a crawl begins at each --mainline, and names one that is invalid', async (t) => {
   const strangers = [await foreignNode([]), await foreignNode([])]
   t.after(() => Promise.all(strangers.map(destroy)))
-  const addresses = ['127.0.0.1:port', ...strangers.map((node) => `127.0.0.1:${node.address().port}`)]
+  const addresses = [
+    '127.0.0.1:port',
+    ...strangers.map((node) => `127.0.0.1:${node.address().port}`)
+  ]
   const crawl = (some: string[]) =>
     captured(
       'lab',
@@ -113,7 +157,18 @@ test('crawls at intervals give sessions, and the same command keeps their schedu
   const second = await foreignNode([address])
   t.after(() => destroy(second))
   const out = join(temporaryFolder(t), 'crawls')
-  const words = ['lab', 'crawl', '--mainline', address, '--every', '1d', '--for', '1h', '--out', out]
+  const words = [
+    'lab',
+    'crawl',
+    '--mainline',
+    address,
+    '--every',
+    '1d',
+    '--for',
+    '1h',
+    '--out',
+    out
+  ]
   const crawled = await captured(...words)
   assert.equal(crawled.code, 0, crawled.err)
   assert.match(crawled.out, /crawl 1: 2 up/)
@@ -163,8 +218,18 @@ test('a crawl needs an address, and says if nobody is there', async (t) => {
   const nowhere = await captured('lab', 'crawl')
   assert.equal(nowhere.code, 2)
   assert.match(nowhere.err, /name where to begin: either --bootstrap or --mainline/)
-  assert.match((await captured('lab', 'crawl', '--bootstrap', '127.0.0.1:4001')).err, /BAD_MULTIADDR/)
-  const contact = await captured('lab', 'crawl', '--bootstrap', 'nonsense', '--contact', 'two\nlines')
+  assert.match(
+    (await captured('lab', 'crawl', '--bootstrap', '127.0.0.1:4001')).err,
+    /BAD_MULTIADDR/
+  )
+  const contact = await captured(
+    'lab',
+    'crawl',
+    '--bootstrap',
+    'nonsense',
+    '--contact',
+    'two\nlines'
+  )
   assert.match(contact.err, /--contact takes up to 100 printable/)
   const refusals = [
     [['--for', '1h'], /--for needs --every/],
@@ -175,7 +240,10 @@ test('a crawl needs an address, and says if nobody is there', async (t) => {
   for (const [words, message] of refusals)
     assert.match((await captured('lab', 'crawl', '--bootstrap', 'nonsense', ...words)).err, message)
   const unasked = ['--mainline', '127.0.0.1:0', '--out', join(temporaryFolder(t), 'crawl')]
-  assert.match((await captured('lab', 'crawl', ...unasked)).err, /cannot reach 127.0.0.1:0: OUT_OF_RANGE/)
+  assert.match(
+    (await captured('lab', 'crawl', ...unasked)).err,
+    /cannot reach 127.0.0.1:0: OUT_OF_RANGE/
+  )
   const gone = await foreignNode([])
   const { port } = gone.address()
   await destroy(gone)

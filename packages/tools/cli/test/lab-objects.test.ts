@@ -62,7 +62,10 @@ test('objects in a running network are collected and deleted, and unread logs ar
   ])
 
   const bad = await run('duration: 1 ms\nworkload.payload: fail', ...flags)
-  assert.deepEqual([bad.code, JSON.parse(bad.err).error.code, bad.metrics.collected], [1, 'ROWS_MISSING', 0])
+  assert.deepEqual(
+    [bad.code, JSON.parse(bad.err).error.code, bad.metrics.collected],
+    [1, 'ROWS_MISSING', 0]
+  )
   assert.ok(bad.metrics.errors >= 3)
   assert.match(await readFile(join(out, 'failures.csv'), 'utf8'), /get,HANDLER_THREW,.*no luck/)
   assert.equal((await captured('lab', 'run', file, flags[0]!)).code, 2)
@@ -92,14 +95,25 @@ test('a measurement continues after kill -9, and gives a report after SIGTERM', 
     join(folder, 'count.js'),
     'export default { gets: 0, onGet() { return { get: ++this.gets } } }'
   )
-  await writeFile(file, 'program: count.js\ncollect: 1 s\nduration: 1 h\nworkload.objects: 1\nseeds: 1')
+  await writeFile(
+    file,
+    'program: count.js\ncollect: 1 s\nduration: 1 h\nworkload.objects: 1\nseeds: 1'
+  )
   const saved = () =>
     globSync('observations/*.jsonl', { cwd: out }).flatMap(
       (name) => readFileSync(join(out, name), 'utf8').match(/(?<="get":)\d+/g) ?? []
     )
   const measureUntil = async (signal: NodeJS.Signals) => {
     const before = saved().length
-    const lab = running(t, ['lab', 'run', file, '--on=network', `--node=${gateway.url}`, '--out', out])
+    const lab = running(t, [
+      'lab',
+      'run',
+      file,
+      '--on=network',
+      `--node=${gateway.url}`,
+      '--out',
+      out
+    ])
     await until(() => saved().length > before)
     await lab.stop(signal)
     await lab.ended
@@ -127,7 +141,10 @@ test('if no node answers the last collection, the last line says that the same c
   const folder = temporaryFolder(t)
   const file = join(folder, 'probe.yaml')
   await writeFile(join(folder, 'probe.js'), PROBE)
-  await writeFile(file, 'program: probe.js\ncollect: end\nduration: 1 ms\nworkload.objects: 1\nseeds: 1')
+  await writeFile(
+    file,
+    'program: probe.js\ncollect: end\nduration: 1 ms\nworkload.objects: 1\nseeds: 1'
+  )
   const { err } = await captured(
     'lab',
     'run',

@@ -13,10 +13,14 @@ import { nonEmpty } from '../../../../test/support/non-empty.ts'
 import { medianOf, sessionsOf } from '../src/commands/lab-watch.ts'
 import { captured } from './captured.ts'
 
-const at = (first: number, last: number) => [1_900_000_000_000 + first, 1_900_000_000_000 + last] as const
+const at = (first: number, last: number) =>
+  [1_900_000_000_000 + first, 1_900_000_000_000 + last] as const
 
 test('what several objects saw of a node is one session, unless it was away', () => {
-  const seen = [{ a: [at(0, 5_000)], b: [at(2_000, 2_000)] }, { a: [at(5_400, 9_000), at(20_000, 21_000)] }]
+  const seen = [
+    { a: [at(0, 5_000)], b: [at(2_000, 2_000)] },
+    { a: [at(5_400, 9_000), at(20_000, 21_000)] }
+  ]
   assert.deepEqual(sessionsOf(seen.map((periods) => ({ periods, everyMs: 1_000 }))), [
     { node: 'a', from: 0, to: 10_000, isUp: false },
     { node: 'b', from: 2_000, to: 3_000, isUp: false },
@@ -26,7 +30,10 @@ test('what several objects saw of a node is one session, unless it was away', ()
 
 test('each object’s own interval and last collection decide whether a node has left', () => {
   const fast = { everyMs: 1_000, periods: { a: [at(0, 90_000)], b: [at(0, 80_000)] } }
-  const slow = { everyMs: 10_000, periods: { c: [at(0, 50_000)], d: [at(0, 20_000)], e: [at(0, 41_000)] } }
+  const slow = {
+    everyMs: 10_000,
+    periods: { c: [at(0, 50_000)], d: [at(0, 20_000)], e: [at(0, 41_000)] }
+  }
   assert.deepEqual(
     sessionsOf([fast, slow]).map(({ node, to, isUp }) => `${node} ${to} ${isUp}`),
     ['a 90000 true', 'b 81000 false', 'c 50000 true', 'd 30000 false', 'e 41000 true']
@@ -44,7 +51,9 @@ test('a node that nearer ones have hidden has not left', () => {
   // The names are in the order of their distance, and a lookup finds three.
   const inSight = (nodes: readonly string[]) => nodes.toSorted().slice(0, 3)
   assert.deepEqual(
-    sessionsOf([{ periods, everyMs: 1_000, inSight }]).flatMap(({ node, isUp }) => (isUp ? [] : node)),
+    sessionsOf([{ periods, everyMs: 1_000, inSight }]).flatMap(({ node, isUp }) =>
+      isUp ? [] : node
+    ),
     ['c']
   )
 })

@@ -35,11 +35,26 @@ test('an experiment is run, compared with itself, and one of its lookups explain
 test('a run says in one line what it has taken from a data file', async (t) => {
   const folder = temporaryFolder(t)
   await writeFile(join(folder, 'trips.csv'), 'a,b,40\na,c,50\nb,c,60\n')
-  await writeFile(join(folder, 'small.yaml'), `${SMALL}latency: { model: matrix, file: trips.csv }\n`)
-  const words = ['lab', 'run', join(folder, 'small.yaml'), '--out', join(folder, 'results'), '--threads', '1']
+  await writeFile(
+    join(folder, 'small.yaml'),
+    `${SMALL}latency: { model: matrix, file: trips.csv }\n`
+  )
+  const words = [
+    'lab',
+    'run',
+    join(folder, 'small.yaml'),
+    '--out',
+    join(folder, 'results'),
+    '--threads',
+    '1'
+  ]
   const line = 'trips.csv: a list of pairs with 3 hosts, round trips for 3 of 3 pairs, mean 50 ms'
   assert.ok((await captured(...words)).out.includes(`\nData\n  ${line}\n\n`))
-  assert.deepEqual(JSON.parse((await captured(...words, '--json')).out).data, [line], 'also of kept runs')
+  assert.deepEqual(
+    JSON.parse((await captured(...words, '--json')).out).data,
+    [line],
+    'also of kept runs'
+  )
 })
 
 test('a bound between two seeds is undecided, and the exit code follows the mean', async (t) => {
@@ -47,7 +62,16 @@ test('a bound between two seeds is undecided, and the exit code follows the mean
   const file = join(folder, 'small.yaml')
   const run = async (more: string, ...flags: string[]) => {
     await writeFile(file, SMALL + more)
-    return captured('lab', 'run', file, '--out', join(folder, 'results'), '--threads', '1', ...flags)
+    return captured(
+      'lab',
+      'run',
+      file,
+      '--out',
+      join(folder, 'results'),
+      '--threads',
+      '1',
+      ...flags
+    )
   }
   const [one, other] = JSON.parse((await run('', '--json')).out).variants[0].runs
   const values = [one, other].map(({ metrics }) => metrics['latency.mean'])
@@ -80,7 +104,10 @@ test('without an experiment, or with one that is not there, the command says wha
   assert.match(nothing.err, /your own file, or one of those that 'halley lab list' shows/)
   const absent = await captured('lab', 'run', 'nonsense.yaml')
   assert.equal(absent.code, 2)
-  assert.match(absent.err, /no file nonsense\.yaml, and no experiment of this name; there are .*rfm19\.1/)
+  assert.match(
+    absent.err,
+    /no file nonsense\.yaml, and no experiment of this name; there are .*rfm19\.1/
+  )
 })
 
 test('the experiments that come along are listed, and their files printed', async (t) => {
@@ -100,7 +127,10 @@ test('a folder without results is named', async (t) => {
   const folder = join(temporaryFolder(t), 'empty')
   assert.match((await captured('lab', 'why', folder)).err, /there is no folder .*RESULTS_INVALID/)
   await mkdir(folder)
-  assert.match((await captured('lab', 'compare', folder, folder)).err, /has no results of halley lab run/)
+  assert.match(
+    (await captured('lab', 'compare', folder, folder)).err,
+    /has no results of halley lab run/
+  )
 })
 
 test('a trace replaces nodes with a warning, and an invalid data file is a usage error', async (t) => {
@@ -113,7 +143,10 @@ test('a trace replaces nodes with a warning, and an invalid data file is a usage
     return captured('lab', 'run', file, '--out', out, '--threads', '1')
   }
   for (const [more, cause] of [
-    ['churn.trace: a.avt', /^halley: \S+a\.avt:\d: [^;]* It looks like churn.format: avt \(DATA_INVALID\)$/],
+    [
+      'churn.trace: a.avt',
+      /^halley: \S+a\.avt:\d: [^;]* It looks like churn.format: avt \(DATA_INVALID\)$/
+    ],
     ['latency: { model: matrix, file: trips }', /^halley: The median round trip .*DATA_INVALID/],
     ['churn.trace: absent', /DATA_UNREADABLE/]
   ] as const) {
@@ -122,7 +155,10 @@ test('a trace replaces nodes with a warning, and an invalid data file is a usage
     assert.equal(code, 2)
   }
   const ran = await run('churn: { trace: a.avt, format: avt, sessions.mean: 1 h }')
-  assert.match(ran.out, /churn.trace replaces nodes, churn.sessions.mean\. On average, it has 3 nodes online/)
+  assert.match(
+    ran.out,
+    /churn.trace replaces nodes, churn.sessions.mean\. On average, it has 3 nodes online/
+  )
   const { variants } = JSON.parse(await readFile(join(out, 'manifest.json'), 'utf8'))
   assert.equal(variants[0].settings.nodes, 3)
   assert.equal((await captured('lab', 'why', out, '3')).code, 0)

@@ -73,10 +73,9 @@ test('short commands load little code, and the rest on demand', async (t) => {
     assert.equal(hasWebSocket, 'false')
   }
 
-  const [settings, key] = ['settings.json', 'key.pem'].map((name) => join(temporaryFolder(t), name)) as [
-    string,
-    string
-  ]
+  const [settings, key] = ['settings.json', 'key.pem'].map((name) =>
+    join(temporaryFolder(t), name)
+  ) as [string, string]
   await writeFile(settings, JSON.stringify({ node: gateway.url }))
   await writeFile(key, 'no key')
   const put = ['put', 'greeting', '--code', GREETING, '--config', settings]
@@ -91,7 +90,10 @@ for (const script of ['packages/tools/cli/bin/halley.js', 'build.js'])
   test(`on an older Node, ${script} ends with one sentence`, () => {
     const older = `Object.defineProperty(process, 'version', { value: 'v25.9.0' })`
     const words = ['--import', `data:text/javascript,${older}`, script, '--help']
-    const { status, stdout, stderr } = spawnSync(process.execPath, words, { cwd: CHECKOUT, encoding: 'utf8' })
+    const { status, stdout, stderr } = spawnSync(process.execPath, words, {
+      cwd: CHECKOUT,
+      encoding: 'utf8'
+    })
     const sentence = 'Halley needs Node.js 26 or newer (https://nodejs.org), but this is v25.9.0.\n'
     assert.deepEqual([status, stdout, stderr], [1, '', sentence])
   })
@@ -106,7 +108,10 @@ test('the bundle is small, and is built again only when a source has changed', a
     assert.deepEqual([status, stderr.toString()], [0, ''])
     assert.equal((await readdir(builds)).length, count)
   }
-  await appendFile(join(checkout, 'packages/tools/cli/src/main.ts'), '\nprocess.stdout.write("changed")\n')
+  await appendFile(
+    join(checkout, 'packages/tools/cli/src/main.ts'),
+    '\nprocess.stdout.write("changed")\n'
+  )
   assert.match(help().stdout.toString(), /changed/)
   assert.equal((await readdir(builds)).length, 2)
   // A new file is noticed when it is imported, and so are its later changes.
@@ -122,7 +127,9 @@ test('the bundle is small, and is built again only when a source has changed', a
       const map = join(builds, build, file.replace(/(\.map)?$/, '.map'))
       return (
         existsSync(map) &&
-        JSON.parse(readFileSync(map, 'utf8')).sources[0]?.includes('/packages/applications/servers/')
+        JSON.parse(readFileSync(map, 'utf8')).sources[0]?.includes(
+          '/packages/applications/servers/'
+        )
       )
     }
     const files = (await readdir(join(builds, build))).filter((file) => !isApplication(file))
@@ -152,7 +159,14 @@ test('a program that cannot be bundled runs from its sources, and says why', asy
 /** The sources with the packages of this checkout, but without its cache. */
 async function copiedCheckout(t: TestContext): Promise<string> {
   const checkout = join(temporaryFolder(t), 'checkout')
-  for (const part of ['packages', 'sandbox', 'examples', 'docs', 'package.json', 'package-lock.json'])
+  for (const part of [
+    'packages',
+    'sandbox',
+    'examples',
+    'docs',
+    'package.json',
+    'package-lock.json'
+  ])
     await cp(join(CHECKOUT, part), join(checkout, part), { recursive: true })
   const modules = join(checkout, 'node_modules')
   await mkdir(modules)

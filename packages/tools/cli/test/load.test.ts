@@ -43,20 +43,37 @@ async function setUp(t: TestContext) {
 test('a load reports refused records, and a second one makes only their calls', async (t) => {
   const { file, halley, amountsOf } = await setUp(t)
   const load = (text: string, types = ['--types', 'amount=number']) =>
-    halley('call', 'account', '{id}', 'book', '--each', file('a.csv', `id,amount\n${text}`), ...types)
-  assert.match((await load('a,1\nb,x')).err, /a\.csv, line 3: "x" in the column amount is no number/)
+    halley(
+      'call',
+      'account',
+      '{id}',
+      'book',
+      '--each',
+      file('a.csv', `id,amount\n${text}`),
+      ...types
+    )
+  assert.match(
+    (await load('a,1\nb,x')).err,
+    /a\.csv, line 3: "x" in the column amount is no number/
+  )
   assert.match((await load('a,1', [])).err, /line 2 \(a\): .*the field amount .*--types/)
   assert.deepEqual(await amountsOf('a'), [])
 
   const refused = await load('a,1\nb,-2\na,3')
   assert.deepEqual([refused.code, refused.out], [1, 'made 2 calls'])
   assert.match(refused.err, /line 3 \(b\): no debts.*\n.*1 call was refused/)
-  assert.match((await load('c,9\na,1\nb,2\na,3')).err, /line 2: an earlier load has made another call/)
+  assert.match(
+    (await load('c,9\na,1\nb,2\na,3')).err,
+    /line 2: an earlier load has made another call/
+  )
   assert.match((await load('a,1\nb,2\na,3\nc,4')).out, /^made 2 calls; skipped 2 /)
   assert.deepEqual(await Promise.all(['a', 'b', 'c'].map(amountsOf)), [[1, 3], [2], [4]])
 
   const json = file('b.json', '[{"n": 7, "amount": 2}]')
-  assert.equal((await halley('call', 'account', 'no-{n}', 'add', '{amount}', '10', '--each', json)).code, 0)
+  assert.equal(
+    (await halley('call', 'account', 'no-{n}', 'add', '{amount}', '10', '--each', json)).code,
+    0
+  )
   assert.deepEqual(await amountsOf('no-7'), [20])
   assert.match((await halley('call', 'account', 'n', 'book', '--each', json)).err, /write '\{n\}'/)
   assert.match(
@@ -69,8 +86,21 @@ test('a file that turns out not to be UTF-8 loads nothing, and a pipe says how m
   const { url, file, halley, amountsOf } = await setUp(t)
   const rows = `id,amount,note\n${`a,1,${'x'.repeat(20_000)}\n`.repeat(20)}`
   const bytes = Buffer.from(`${rows}a,1,é\n`, 'latin1')
-  const args = ['call', 'account', '{id}', 'add', '{amount}', '1', '--types', 'amount=number', '--each']
-  assert.match((await halley(...args, file('a.csv', bytes))).err, /a\.csv is not UTF-8; save it as UTF-8/)
+  const args = [
+    'call',
+    'account',
+    '{id}',
+    'add',
+    '{amount}',
+    '1',
+    '--types',
+    'amount=number',
+    '--each'
+  ]
+  assert.match(
+    (await halley(...args, file('a.csv', bytes))).err,
+    /a\.csv is not UTF-8; save it as UTF-8/
+  )
   assert.deepEqual(await amountsOf('a'), [])
 
   const pipe = join(temporaryFolder(t), 'pipe')
@@ -108,15 +138,22 @@ test('a load warns if its header may be a title', async (t) => {
   const { file, halley } = await setUp(t)
   const load = async (name: string, id: string, text: string) =>
     (await halley('call', 'account', id, 'book', '--each', file(name, text))).err
-  assert.match(await load('a.csv', 'one', 'Report,May\nid,amount\na,1'), /columns Report, May by line 1/)
-  assert.match(await load('b.csv', '{id}', 'Sorted by,id\nid,amount\na,1'), /line 2 counts as a record/)
+  assert.match(
+    await load('a.csv', 'one', 'Report,May\nid,amount\na,1'),
+    /columns Report, May by line 1/
+  )
+  assert.match(
+    await load('b.csv', '{id}', 'Sorted by,id\nid,amount\na,1'),
+    /line 2 counts as a record/
+  )
   assert.doesNotMatch(await load('d.csv', 'two', 'id,amount\na,1\nb,2'), /title/)
   assert.doesNotMatch(await load('c.csv', '{id}', 'Report,May\nid,amount\na,1'), /title/)
 })
 
 test('a load starts again for a class that was removed, and warns if it loads nothing', async (t) => {
   const { node, file, halley, amountsOf } = await setUp(t)
-  const load = (text: string) => halley('call', 'account', '{id}', 'book', '--each', file('a.json', text))
+  const load = (text: string) =>
+    halley('call', 'account', '{id}', 'book', '--each', file('a.json', text))
   const deploy = async (more: string) =>
     (await halley('deploy', file('account.ts', ACCOUNT + more), '--no-save')).code
   const record = '{"id": "a", "amount": 1}'
@@ -139,7 +176,10 @@ test('a load starts again for a class that was removed, and warns if it loads no
     '--each',
     file('b.json', record)
   )
-  assert.match(misspelt.err, /no value for \{amuont\}.*\n.*the arguments are \{amuont\}, a constant/)
+  assert.match(
+    misspelt.err,
+    /no value for \{amuont\}.*\n.*the arguments are \{amuont\}, a constant/
+  )
 })
 
 test('a load that is killed while answers are missing is continued, and no call runs twice', async (t) => {
@@ -180,7 +220,12 @@ test('a call whose receipt may have expired is repeated only on request', async 
   await halley(...args)
   const progress = await Progress.open(path)
   const slot = progress.read(1)
-  progress.write(1, { ...slot, state: 'sent', id: 'ab'.repeat(16), sentAt: slot.sentAt - 3_600_000 })
+  progress.write(1, {
+    ...slot,
+    state: 'sent',
+    id: 'ab'.repeat(16),
+    sentAt: slot.sentAt - 3_600_000
+  })
   await progress.close()
   assert.match((await halley(...args)).err, /line 1 \(a\).*\n.*1 call may or may not have run/)
   assert.deepEqual(await amountsOf('a'), [1])

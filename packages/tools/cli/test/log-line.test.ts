@@ -7,7 +7,8 @@ const message = 'request a\nb\rc\u0085d\u2028e\u2029f'
 const EVENT = { at: 0, level: 'warn', event: 'request', message } as const
 
 test('an event is one line, whatever a reader takes for a line end', () => {
-  for (const form of LOG_FORMATS) assert.doesNotMatch(logLine(EVENT, form), /[\n\r\u0085\u2028\u2029]/, form)
+  for (const form of LOG_FORMATS)
+    assert.doesNotMatch(logLine(EVENT, form), /[\n\r\u0085\u2028\u2029]/, form)
 })
 
 test('a line of JSON has the text unchanged', () => {

@@ -22,7 +22,10 @@ const line = (seq: number, text: string, rest: object = {}): LogLine => ({
 })
 
 test('lines of several nodes are printed in order of time, without control characters', async (t) => {
-  const first = await logging(t, [line(1, 'one'), line(3, 'three\u001b[2J\nhalley: four', { failed: true })])
+  const first = await logging(t, [
+    line(1, 'one'),
+    line(3, 'three\u001b[2J\nhalley: four', { failed: true })
+  ])
   const second = await logging(t, [line(2, 'two', { event: 'timer' })])
   const { code, out, err } = await captured('logs', 'k', '--node', first, '--node', second)
   assert.equal(code, 0, err)
@@ -53,11 +56,17 @@ test('an empty log prints a note, but nothing with --json', async (t) => {
 
 test('a timer’s failure at another node is shown, unless this node has logged one', async (t) => {
   const node = new FakeNode()
-  const timerFailures = [{ timer: 'end', at: 0, code: 'HANDLER_THREW', line: 4, isDropped: true }] as const
-  node.inspecting = async () => ({ ...INSPECTED, versions: [{ ...INSPECTED.versions[0]!, timerFailures }] })
+  const timerFailures = [
+    { timer: 'end', at: 0, code: 'HANDLER_THREW', line: 4, isDropped: true }
+  ] as const
+  node.inspecting = async () => ({
+    ...INSPECTED,
+    versions: [{ ...INSPECTED.versions[0]!, timerFailures }]
+  })
   const lines: LogLine[] = []
   const url = await logging(t, lines, node)
-  const shown = async (...flags: string[]) => (await captured('logs', 'k', '--node', url, ...flags)).out
+  const shown = async (...flags: string[]) =>
+    (await captured('logs', 'k', '--node', url, ...flags)).out
   assert.match(await shown(), /here\nthe timer end was dropped .* HANDLER_THREW in line 4/)
   assert.equal(await shown('--json'), '')
   lines.push(line(1, 'one', { failed: true }), line(2, 'two', { event: 'timer' }))
@@ -102,7 +111,10 @@ test('logs fails if a node does not answer', async () => {
 test('inspect says why a version was not upgraded', async (t) => {
   const node = new FakeNode()
   const upgradeFailure = { codeHash: 'a'.repeat(64), code: 'HANDLER_THREW', message: 'no letters' }
-  node.inspecting = async () => ({ ...INSPECTED, versions: [{ ...INSPECTED.versions[0]!, upgradeFailure }] })
+  node.inspecting = async () => ({
+    ...INSPECTED,
+    versions: [{ ...INSPECTED.versions[0]!, upgradeFailure }]
+  })
   const { out } = await captured('inspect', 'k', '--node', await logging(t, [], node))
   assert.match(out, /not upgraded .*HANDLER_THREW: no letters/)
 })

@@ -36,12 +36,16 @@ async function assertWhole(file: string): Promise<void> {
     .slice(1, -1)
     .map((line) => JSON.parse(line))
   assert.deepEqual(lines.pop(), { end: true, objects: KEYS.length })
-  assert.deepEqual(lines.map(({ key, value }) => JSON.stringify({ key, value })).sort(), LINES.toSorted())
+  assert.deepEqual(
+    lines.map(({ key, value }) => JSON.stringify({ key, value })).sort(),
+    LINES.toSorted()
+  )
 }
 
 /** Refuses the requests for which `isRefused` holds with an error that is not retried. */
 function refuse(proxy: FaultyProxy, isRefused: (path: string) => boolean): void {
-  proxy.handle = (path, response, pass) => (isRefused(path) ? response.writeHead(403).end() : pass())
+  proxy.handle = (path, response, pass) =>
+    isRefused(path) ? response.writeHead(403).end() : pass()
 }
 
 test('odd keys pass unchanged through every long command, while the proxy loses requests', async (t) => {
@@ -176,7 +180,8 @@ test('a failed import says where to resume', async (t) => {
 test('a backup is resumed, and one that was killed is not restored', async (t) => {
   const [first, second] = [await served(t, false), await served(t, false)]
   const backup = join(first.folder, 'monday')
-  const both = (...more: string[]) => second.run('backup', backup, '--node', first.proxy.url, ...more)
+  const both = (...more: string[]) =>
+    second.run('backup', backup, '--node', first.proxy.url, ...more)
   refuse(second.proxy, (path) => path === '/v1/copy')
   assert.match((await both()).err, /to continue, add --resume/)
   await mkdir(join(backup, second.node.id))
@@ -256,7 +261,9 @@ test('always-writable objects are imported while the groups lack a majority', as
   const error = { code: 'NO_MAJORITY', message: 'no majority' }
   proxy.handle = (path, response, pass) =>
     path === '/v1/classes'
-      ? response.writeHead(503, { 'content-type': 'application/json' }).end(JSON.stringify({ error }))
+      ? response
+          .writeHead(503, { 'content-type': 'application/json' })
+          .end(JSON.stringify({ error }))
       : pass()
   await writeFile(file, JSON.stringify({ key: 'users/1', value: 'Ada' }))
   assert.equal((await run('import', file, '--no-save')).out, 'imported 1 object')

@@ -13,7 +13,10 @@ const MISTAKES: Readonly<Record<string, readonly [source: string, says: RegExp]>
     'export const counter = { n: 1 }',
     /no default export; write: export default \{ … \} /
   ],
-  'an instance of a class': ['export default new (class Counter {})()', /; write export default class/],
+  'an instance of a class': [
+    'export default new (class Counter {})()',
+    /; write export default class/
+  ],
   'a function': ['export default () => ({ n: 1 })', /plain object; write export default class/],
   CommonJS: [
     'module.exports = { n: 1 }',
@@ -23,7 +26,10 @@ const MISTAKES: Readonly<Record<string, readonly [source: string, says: RegExp]>
     'export default { n: 1, onGet: () => this.n }',
     /:1:41: .*'n' of undefined; .*arrow function/
   ],
-  'a property without this': [get('return count'), /:2:\d+: .*'count' is not defined; .* as this\.NAME/],
+  'a property without this': [
+    get('return count'),
+    /:2:\d+: .*'count' is not defined; .* as this\.NAME/
+  ],
   'a WeakMap': [
     get('this.seen = new WeakMap()'),
     /the state\.seen is an instance of WeakMap; .*; store a Map /
@@ -32,7 +38,10 @@ const MISTAKES: Readonly<Record<string, readonly [source: string, says: RegExp]>
     'export default { seen: new WeakMap() }',
     /the state\.seen is an instance of WeakMap; /
   ],
-  'an invalid Date': [get('this.at = new Date("soon")'), /the state\.at is an invalid Date.*; check what/],
+  'an invalid Date': [
+    get('this.at = new Date("soon")'),
+    /the state\.at is an invalid Date.*; check what/
+  ],
   'a function in an array': [
     get('this.all = [() => 1]'),
     /the state\.all\[0\] is a function; .* only be properties of the exported object/
@@ -43,7 +52,10 @@ const MISTAKES: Readonly<Record<string, readonly [source: string, says: RegExp]>
     `import _ from 'lodash'\nexport default {}`,
     /:1:15: this file imports "lodash", which is not installed/
   ],
-  'an import in a handler': [get(`return import('lodash')`), /at the top of the file, so that it is bundled/],
+  'an import in a handler': [
+    get(`return import('lodash')`),
+    /at the top of the file, so that it is bundled/
+  ],
   require: [get(`return require('fs')`), /:2:\d+: .*; write `import .* so that it is bundled/],
   fetch: [
     get(`return fetch('http://example.org')`),
@@ -55,12 +67,18 @@ const MISTAKES: Readonly<Record<string, readonly [source: string, says: RegExp]>
   ],
   Node: [get('return process.env'), /'process' is not defined; .*nothing of Node or browsers/],
   Buffer: [get(`return Buffer.from('x')`), /'Buffer' is not defined; use Uint8Array for bytes/],
-  storage: [get(`localStorage.setItem('a', 1)`), /; keep the state of the object in `this`, .* in `local`/],
+  storage: [
+    get(`localStorage.setItem('a', 1)`),
+    /; keep the state of the object in `this`, .* in `local`/
+  ],
   'a promise of its own': [
     get('return new Promise(() => {})'),
     /; a handler can only wait for promises of comet/
   ],
-  'the clock while loading': ['export default { at: Date.now() }', /; read the clock in onPut or onUpdate/]
+  'the clock while loading': [
+    'export default { at: Date.now() }',
+    /; read the clock in onPut or onUpdate/
+  ]
 }
 
 for (const [mistake, [source, says]] of Object.entries(MISTAKES))

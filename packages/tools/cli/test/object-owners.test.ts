@@ -101,8 +101,16 @@ test('an owner creates, fixes, hands on and deletes an object, and readers deman
       assert.equal(change.error?.code ?? change.ownedBy, expected)
       break
     }
-  await client.ordered.put('k', { code: version('v1'), value: { n: 1 }, ownerKey, handTo: 'nobody' })
-  assert.match(await halley('deploy', 'k', v2, '--ordered', '--owned', ...ben.flags), /never changes/)
+  await client.ordered.put('k', {
+    code: version('v1'),
+    value: { n: 1 },
+    ownerKey,
+    handTo: 'nobody'
+  })
+  assert.match(
+    await halley('deploy', 'k', v2, '--ordered', '--owned', ...ben.flags),
+    /never changes/
+  )
 
   const [body, headers] = [version('v4'), { 'content-type': 'text/javascript' }]
   const proof = proveOwner(ben.text, Date.now(), { action: 'deploy', key: 'k', code: body })
@@ -120,7 +128,9 @@ test('an owner creates, fixes, hands on and deletes an object, and readers deman
     [403, 400, 200, 412, 200]
   )
 
-  await client.ordered.put('sender', { code: 'export default { onPut() { comet.send("secret").note() } }' })
+  await client.ordered.put('sender', {
+    code: 'export default { onPut() { comet.send("secret").note() } }'
+  })
   const outboxFor = async (token: string) =>
     (await captured('inspect', 'sender', '--ordered', '--node', gateway.url, '--token', token)).out
   assert.match(await outboxFor(OPERATOR), /note to secret/)

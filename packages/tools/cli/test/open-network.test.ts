@@ -33,7 +33,10 @@ test('a deploy warns of its index, and the listings succeed with what the node c
     })
   const file = join(temporaryFolder(t), 'player.ts')
   await writeFile(file, player())
-  assert.match((await halley('deploy', file)).err, /^warning: .*queries of indexes fail.*--allow-query/m)
+  assert.match(
+    (await halley('deploy', file)).err,
+    /^warning: .*queries of indexes fail.*--allow-query/m
+  )
   // Finds an instance whose group has its only member at the other node.
   let id = 0
   await eventually(async () => {
@@ -45,9 +48,15 @@ test('a deploy warns of its index, and the listings succeed with what the node c
   const status = await halley('class', 'status', 'player', '--wait')
   assert.match(status.out, /^player has at least \d+ instance/)
   assert.match(status.out, /^ +best .*\(partial: \d+ of \d+ groups\)$/m)
-  assert.equal(JSON.parse((await halley('class', 'status', 'player', '--json')).out).isPartial, true)
+  assert.equal(
+    JSON.parse((await halley('class', 'status', 'player', '--json')).out).isPartial,
+    true
+  )
   await writeFile(file, player('level = 1'))
-  const others = [await halley('class', 'instances', 'player'), await halley('deploy', file, '--dry-run')]
+  const others = [
+    await halley('class', 'instances', 'player'),
+    await halley('deploy', file, '--dry-run')
+  ]
   for (const { err } of [status, ...others]) assert.match(err, /^note: this is partial/m)
 
   await t.test(
@@ -57,7 +66,10 @@ test('a deploy warns of its index, and the listings succeed with what the node c
         ...{ send: 'msg_1', kind: 'message', from: `player/${id}`, to: 'player/0', method: 'win' },
         ...{ isInstance: true, wantsAnswer: false, allowance: 1, sentAt: 1, attempts: 0 }
       }
-      await writeFile(file, `{"key":"colour","ordered":true,"value":"blue"}\n${JSON.stringify(send)}`)
+      await writeFile(
+        file,
+        `{"key":"colour","ordered":true,"value":"blue"}\n${JSON.stringify(send)}`
+      )
       for (const words of [['import'], ['restore'], ['import', '--if-absent']]) {
         const { err } = await captured(...words, file, '--no-save', '--node', gateway.url)
         assert.match(err, /--allow-export.*nothing was changed.*NOT_A_HOME/)

@@ -44,7 +44,10 @@ for (const flags of [[], ['--ordered']])
     await shows(state, 'set', 'a/b', '1')
     const [, context = ''] = /context +(\S+)/.exec(await shows(state, 'get', 'a/b')) ?? []
     await shows(state, 'put', 'a/b', '--value', '2', '--if-match', context)
-    assert.match((await halley('delete', 'a/b', '--if-match', context, ...flags)).err, /PRECONDITION_FAILED/)
+    assert.match(
+      (await halley('delete', 'a/b', '--if-match', context, ...flags)).err,
+      /PRECONDITION_FAILED/
+    )
     const forgotten = await halley('get', 'a/b', ...(flags.length > 0 ? [] : ['--ordered']))
     assert.match(forgotten.err, flags.length > 0 ? /add --ordered/ : /leave out --ordered/)
     await shows(state, 'delete', 'a/b')
@@ -68,7 +71,15 @@ test('a command whose answer is lost has one effect on an ordered object', async
     if (proxy.seen.length === 2) return badGateway(response)
     pass()
   }
-  const { out, err } = await captured('set', 'counter', '0', '--update', '--ordered', '--node', proxy.url)
+  const { out, err } = await captured(
+    'set',
+    'counter',
+    '0',
+    '--update',
+    '--ordered',
+    '--node',
+    proxy.url
+  )
   assert.match(out, /answer +1/, err)
   assert.deepEqual([proxy.seen.length, (await node.ordered.get('counter')).value], [3, 1])
 })
@@ -94,7 +105,10 @@ test('an export has both key spaces, and each object returns to its own', async 
   assert.match(await exported(), /exported 3 objects/)
   assert.equal((await to.halley('import', file, 'twin', '--ordered')).out, 'imported 1 object')
   assert.deepEqual(await valuesOf(to.node, 'twin'), [undefined, 'ordered'])
-  assert.match((await to.halley('import', file, '--ordered')).err, /skipped 1 line without "ordered":true/)
+  assert.match(
+    (await to.halley('import', file, '--ordered')).err,
+    /skipped 1 line without "ordered":true/
+  )
   assert.equal((await to.halley('import', file)).out, 'imported 3 objects')
   assert.deepEqual(await valuesOf(to.node, 'twin'), ['always-writable', 'ordered'])
   assert.deepEqual(await valuesOf(to.node, 'counter'), [undefined, 7])
@@ -121,7 +135,10 @@ test('rows are listed, inspected, exported, and restored from a backup', async (
     await halley('rows', 'large', 'row/1000', '--reverse', '--after', 'row/10001'),
     'row/10000  {"at":0,"bytes":{"$bytes":"AQ=="}}\n1 of 2,000 rows, which take 49,720 bytes in all'
   )
-  assert.match(await halley('inspect', 'small', '--ordered'), /rows +2, with 46 of 1,073,741,824 bytes/)
+  assert.match(
+    await halley('inspect', 'small', '--ordered'),
+    /rows +2, with 46 of 1,073,741,824 bytes/
+  )
   assert.match(await halley('export', file), /exported 2 objects/)
   await halley('backup', backup)
   for (const command of [
@@ -196,7 +213,8 @@ test('recover says what it may lose, and acts only when it is needed and confirm
   await node.ordered.set('seat', 'Ann')
   await until(async () =>
     (await node.ordered.groups()).every(
-      ({ members, outgoing }) => !outgoing && members.filter(({ state }) => state === 'current').length === 3
+      ({ members, outgoing }) =>
+        !outgoing && members.filter(({ state }) => state === 'current').length === 3
     )
   )
   assert.equal((await halley('groups')).out.match(/serving/g)?.length, 16)

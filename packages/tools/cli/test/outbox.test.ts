@@ -51,7 +51,9 @@ async function bank(t: TestContext) {
     const { item } = body as { item: string }
     seen.set(item, (seen.get(item) ?? new Set()).add(request.headers['idempotency-key']))
     response
-      .writeHead(request.headers.authorization === TOKEN ? Number(request.url?.slice(1) || 200) : 401)
+      .writeHead(
+        request.headers.authorization === TOKEN ? Number(request.url?.slice(1) || 200) : 401
+      )
       .end()
   }).listen(0, '127.0.0.1')
   t.after(() => server.close().closeAllConnections())
@@ -64,10 +66,24 @@ async function bank(t: TestContext) {
   await writeFile(join(folder, 'token'), `${TOKEN}\n`)
   await writeFile(webhooks, `\ufeff${JSON.stringify({ auditor })}`)
   const start = async (name: string, ...more: string[]) => {
-    const flags = ['--data', join(folder, name), '--http', '127.0.0.1:0', '--workers', '1', '--json']
+    const flags = [
+      '--data',
+      join(folder, name),
+      '--http',
+      '127.0.0.1:0',
+      '--workers',
+      '1',
+      '--json'
+    ]
     const program = running(t, ['start', ...flags, '--webhooks', webhooks, ...more])
     const { id, http, addresses } = JSON.parse(await program.says('"started"'))
-    return { name, program, id: id as string, http: http as string, address: addresses[0] as string }
+    return {
+      name,
+      program,
+      id: id as string,
+      http: http as string,
+      address: addresses[0] as string
+    }
   }
   return { seen, code, webhooks, start }
 }
@@ -107,7 +123,10 @@ async function killLeaders(t: TestContext, kills: number, ...flags: string[]): P
     for (let turn = at; !isOver; turn++) {
       await until(() => isOver || acknowledged < wanted, 'more work', 600_000)
       // A transfer without an answer may or may not be in the books.
-      await ask(turn, `classes/account/${id}/transfer`, [ids[(3 * turn) % 8], 1 + (turn % 10)]).then(
+      await ask(turn, `classes/account/${id}/transfer`, [
+        ids[(3 * turn) % 8],
+        1 + (turn % 10)
+      ]).then(
         () => acknowledged++,
         () => {}
       )
@@ -173,7 +192,14 @@ test('the commands and the metrics show what waits and what failed, and no crede
   const metrics = await (await fetch(`${http}/metrics`)).text()
   assert.match(metrics, /^halley_outbox_waiting 1$/m)
   assert.match(metrics, /^halley_sends_failed_total 1$/m)
-  for (const text of [shown, logged, metrics, await run('status', '--json'), program.out, program.err])
+  for (const text of [
+    shown,
+    logged,
+    metrics,
+    await run('status', '--json'),
+    program.out,
+    program.err
+  ])
     assert.doesNotMatch(text, /sk_0123/)
 })
 
@@ -185,18 +211,29 @@ test('an export and a backup bring back a webhook with its id, and an operator c
   await at(old, 'deploy', code)
   await at(old, 'call', 'account', 'ann', 'transfer', 'ben', '5', '"503"')
   const waitingAt = async (node: { http: string }) => {
-    const { outbox } = JSON.parse((await at(node, 'inspect', 'account/ann', '--ordered', '--json')).out)
+    const { outbox } = JSON.parse(
+      (await at(node, 'inspect', 'account/ann', '--ordered', '--json')).out
+    )
     return (outbox?.waiting ?? []).map(({ id }: { id: string }) => id) as string[]
   }
   await until(async () => seen.size === 1 && (await waitingAt(old)).length === 1)
-  const [file, folder] = ['export.jsonl', 'backup'].map((name) => join(code, '..', name)) as [string, string]
-  assert.deepEqual([(await at(old, 'export', file)).err, (await at(old, 'backup', folder)).err], ['', ''])
+  const [file, folder] = ['export.jsonl', 'backup'].map((name) => join(code, '..', name)) as [
+    string,
+    string
+  ]
+  assert.deepEqual(
+    [(await at(old, 'export', file)).err, (await at(old, 'backup', folder)).err],
+    ['', '']
+  )
   const [ids = []] = seen.values()
   for (const words of [
     ['import', file],
     ['restore', folder]
   ]) {
-    assert.match((await at(fresh, ...words, 'account/ann')).err, /^halley: left out 1 send .* only a part/)
+    assert.match(
+      (await at(fresh, ...words, 'account/ann')).err,
+      /^halley: left out 1 send .* only a part/
+    )
     assert.deepEqual(await waitingAt(fresh), [])
     const { out, err } = await at(fresh, ...words)
     assert.deepEqual([/; 1 send will continue/.test(out), err], [true, ''])
@@ -206,7 +243,10 @@ test('an export and a backup bring back a webhook with its id, and an operator c
     await until(async () => (await waitingAt(fresh)).length === 0)
   }
   await rm(join(folder, 'CUT'))
-  assert.match((await at(fresh, 'restore', folder)).err, /not read as of one moment.*IMPORT_INCOMPLETE/)
+  assert.match(
+    (await at(fresh, 'restore', folder)).err,
+    /not read as of one moment.*IMPORT_INCOMPLETE/
+  )
   await writeFile(file, (await readFile(file, 'utf8')).replace(/^{"send".*\n/m, ''))
   assert.match((await at(fresh, 'import', file)).err, /it has 0 sends, and should have 1/)
 })
@@ -233,10 +273,19 @@ test('a webhook that met an expired key survives a backup, and is resent once th
   )
   assert.match(await listed(old, '--to', 'auditor'), line)
   assert.match(await listed(old, '--id', id), /"contentType":"application\/json/)
-  assert.match(await (await fetch(`${old.http}/metrics`)).text(), /^halley_outbox_failed{kind="webhook"} 1$/m)
+  assert.match(
+    await (await fetch(`${old.http}/metrics`)).text(),
+    /^halley_outbox_failed{kind="webhook"} 1$/m
+  )
   assert.match((await at(old, 'status')).out, /2 sends have failed/)
-  const [file, folder] = ['export.jsonl', 'backup'].map((name) => join(code, '..', name)) as [string, string]
-  assert.deepEqual([(await at(old, 'export', file)).err, (await at(old, 'backup', folder)).err], ['', ''])
+  const [file, folder] = ['export.jsonl', 'backup'].map((name) => join(code, '..', name)) as [
+    string,
+    string
+  ]
+  assert.deepEqual(
+    [(await at(old, 'export', file)).err, (await at(old, 'backup', folder)).err],
+    ['', '']
+  )
 
   await writeFile(token, TOKEN)
   const fresh = await start('fresh', ...alone)
@@ -248,13 +297,18 @@ test('a webhook that met an expired key survives a backup, and is resent once th
     assert.match((await at(fresh, ...words)).out, /; 2 failed sends can be resent/)
     assert.match(await listed(fresh, 'account/ann'), line)
     assert.equal(seen.size, 0)
-    assert.match((await at(fresh, 'failed', 'resend')).err, /name a key, or give --to, --id or --all/)
+    assert.match(
+      (await at(fresh, 'failed', 'resend')).err,
+      /name a key, or give --to, --id or --all/
+    )
     assert.match(
       (await at(fresh, 'failed', 'resend', '--all')).out,
       /^resent 1 send; 1 message needs --force/
     )
     assert.match((await at(fresh, 'failed', 'discard', 'account/ann')).out, /^discarded 1 send/)
-    await until(async () => !(await at(fresh, 'inspect', 'account/ann', '--ordered')).out.includes('outbox'))
+    await until(
+      async () => !(await at(fresh, 'inspect', 'account/ann', '--ordered')).out.includes('outbox')
+    )
     assert.deepEqual([...seen], [[item, ids]])
     assert.match(await listed(fresh), /^no failed sends/)
   }

@@ -29,16 +29,19 @@ test('a node that is left alone reads its own copy', async (t) => {
     await other.put(key, { code: `export default { ${code} }` })
   assert.equal((await client.get('plain')).mayBeStale, undefined)
 
-  await t.test('a get that would change the object gives nothing, and changes nothing', async () => {
-    for (const key of ['counting', 'once', 'noting'])
-      await assert.rejects(node.get(key, OWN), {
-        code: 'OWN_COPY_UNAVAILABLE',
-        details: { reason: 'changes' }
-      })
-    assert.equal((await node.get('counting')).value, 1)
-    assert.equal((await node.get('once')).value, 'secret')
-    await assert.rejects(node.get('once', OWN), { details: { reason: 'absent' } })
-  })
+  await t.test(
+    'a get that would change the object gives nothing, and changes nothing',
+    async () => {
+      for (const key of ['counting', 'once', 'noting'])
+        await assert.rejects(node.get(key, OWN), {
+          code: 'OWN_COPY_UNAVAILABLE',
+          details: { reason: 'changes' }
+        })
+      assert.equal((await node.get('counting')).value, 1)
+      assert.equal((await node.get('once')).value, 'secret')
+      await assert.rejects(node.get('once', OWN), { details: { reason: 'absent' } })
+    }
+  )
 
   await other.stop()
   await assert.rejects(node.get('plain'), { code: 'READ_QUORUM_UNMET' })

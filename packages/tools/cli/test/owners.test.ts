@@ -18,7 +18,14 @@ const notes = (more = '') => `export default class Notes {
 }`
 
 async function participants(t: TestContext) {
-  const options = { listen: ['/dns4/localhost/tcp/0'], n: 1, r: 1, w: 1, workers: 1, allowExport: ['*'] }
+  const options = {
+    listen: ['/dns4/localhost/tcp/0'],
+    n: 1,
+    r: 1,
+    w: 1,
+    workers: 1,
+    allowExport: ['*']
+  }
   const root = temporaryFolder(t)
   const participant = async (name: string, peer?: HalleyNode) => {
     const node = await createNode({

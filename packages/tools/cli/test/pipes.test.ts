@@ -19,7 +19,11 @@ const LINE = '{"key": "colour", "value": "blue"}'
 
 async function served(t: TestContext) {
   const node = new FakeNode()
-  node.exporting = async () => ({ objects: [{ key: 'k', versions: [{ value: 1 }] }], unread: [], silent: [] })
+  node.exporting = async () => ({
+    objects: [{ key: 'k', versions: [{ value: 1 }] }],
+    unread: [],
+    silent: []
+  })
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
   t.after(() => gateway.stop())
   const folder = temporaryFolder(t)
@@ -33,7 +37,12 @@ async function served(t: TestContext) {
       )
       child.stdin?.end(input || undefined)
     })
-  return { node, folder, shell, run: (...words: string[]) => captured(...words, '--node', gateway.url) }
+  return {
+    node,
+    folder,
+    shell,
+    run: (...words: string[]) => captured(...words, '--node', gateway.url)
+  }
 }
 
 test('import reads pipes, and fails for one that is empty or cut off', UNIX, async (t) => {
@@ -55,7 +64,10 @@ test('export writes to pipes, and through links', UNIX, async (t) => {
     'mkfifo pipe && { halley export pipe >/dev/null & halley import pipe; } && wait $! && test -p pipe'
   )
   assert.deepEqual([piped.isOk, piped.out], [true, 'imported 1 object\n'])
-  assert.match((await shell('halley export /dev/fd/1')).out, /^\{"halley".*\n\{"key".*\n\{"end".*\n$/)
+  assert.match(
+    (await shell('halley export /dev/fd/1')).out,
+    /^\{"halley".*\n\{"key".*\n\{"end".*\n$/
+  )
   await symlink('monday', join(folder, 'latest'))
   for (const _ of ['to no file yet', 'to a file']) {
     assert.equal((await run('export', join(folder, 'latest'))).code, 0)
@@ -76,11 +88,16 @@ test('values, code, keys and tokens come from pipes', UNIX, async (t) => {
     /export default \{ n: 1 +\}.*"n":2|"n":2.*export default \{ n: 1 +\}/
   )
   assert.match((await shell('halley keygen - | halley sign --text x --key -')).out, /^\S{80,}\n$/)
-  assert((await shell('halley export --token @<(echo some-token)')).isOk, 'each request needs the token')
+  assert(
+    (await shell('halley export --token @<(echo some-token)')).isOk,
+    'each request needs the token'
+  )
   assert.match((await run('put', 'k', '--value-file', '/dev/zero')).err, /too large/)
 })
 
-test('an argument that is not UTF-8 is refused', { skip: process.platform !== 'linux' }, async (t) => {
+test('an argument that is not UTF-8 is refused', {
+  skip: process.platform !== 'linux'
+}, async (t) => {
   const { shell, node } = await served(t)
   assert.match((await shell(`halley set k $'caf\\xe9'`)).err, /not UTF-8/)
   assert.equal(node.asked.length, 0)

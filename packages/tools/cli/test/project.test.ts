@@ -65,12 +65,21 @@ test('a class that only gains a warning from a later bundler keeps its version',
 
   // Without the stored code, the command cannot tell that nothing changes, and says why it has no save.
   const proxy = await startProxy(t, gateway.url)
-  const refusal = JSON.stringify({ error: { code: 'EXPORT_INCOMPLETE', message: 'a node refuses' } })
+  const refusal = JSON.stringify({
+    error: { code: 'EXPORT_INCOMPLETE', message: 'a node refuses' }
+  })
   proxy.handle = (path, response, pass) =>
     path.startsWith('/v1/export')
       ? response.writeHead(403, { 'content-type': 'application/json' }).end(refusal)
       : pass()
-  const refused = await captured('deploy', join(folder, 'queue.ts'), '--node', proxy.url, '--saves', saves)
+  const refused = await captured(
+    'deploy',
+    join(folder, 'queue.ts'),
+    '--node',
+    proxy.url,
+    '--saves',
+    saves
+  )
   assert.equal(refused.code, 0, refused.err)
   assert.match(refused.err, /cannot be undone/)
 
@@ -87,7 +96,10 @@ test('a project is deployed as one, without what has not changed', async (t) => 
   await save('vite.config.ts', 'export default async function config() { return {} }')
   await save('account.test.ts', account())
 
-  assert.match((await deploy('--dry-run')).out, /^account would be created.*\nbank would be created/)
+  assert.match(
+    (await deploy('--dry-run')).out,
+    /^account would be created.*\nbank would be created/
+  )
   assert.deepEqual(await node.ordered.groups(), [])
   assert.equal((await deploy()).code, 0)
   assert.equal(await versions(), 'account 1, bank 1')
@@ -136,7 +148,10 @@ test('a dry run shows what the upgrade would do to real instances, and stores no
   for (let at = 0; at < 30; at++) await node.classes.call('account', `a${at}`, 'pay', ['ann', at])
   await node.classes.call('account', 'a5', 'note', ['first'])
   await node.classes.call('loose', 'l', 'pay', ['bob', 3])
-  const stored = async () => [await node.ordered.exportOne('account/a5'), await node.exportOne('loose/l')]
+  const stored = async () => [
+    await node.ordered.exportOne('account/a5'),
+    await node.exportOne('loose/l')
+  ]
   const before = await stored()
 
   await save('loose.ts', loose('onUpgrade() { this.balances.bob = 4 }'))
@@ -228,7 +243,12 @@ test('a dry run tries the indexes, all steps of a migration, the rules of sends,
       post('', `'text'`),
       /^1 .*1 would be missing from an index.*as in long: the index newest cannot hold it/s
     ],
-    [post('', `'text'`), /^1 .*tried 0 instances.*queries would miss 1 instance/s, '--percent', '1'],
+    [
+      post('', `'text'`),
+      /^1 .*tried 0 instances.*queries would miss 1 instance/s,
+      '--percent',
+      '1'
+    ],
     [post('onUpgrade() { this.number = "7" }'), /^1 .*number must be a number, and is a string/s],
     [
       post(migrating('if (value === 440) throw new Error("odd row")')),

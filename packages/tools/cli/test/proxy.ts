@@ -32,14 +32,17 @@ export async function startProxy(t: TestContext, node: string): Promise<FaultyPr
     incoming.pipe(outgoing)
   }
   const server = createServer((incoming, response) => {
-    if (!incoming.url?.startsWith(`${PREFIX}/`)) return void response.writeHead(404).end('not found')
+    if (!incoming.url?.startsWith(`${PREFIX}/`))
+      return void response.writeHead(404).end('not found')
     const path = incoming.url.slice(PREFIX.length)
     proxy.seen.push(`${incoming.method} ${path}`)
     proxy.handle(path, response, () => forward(incoming, path, response))
   }).listen(0, '127.0.0.1')
   server.on('upgrade', ({ url = '', rawHeaders }, near) => {
     const far = connect(Number(new URL(node).port), '127.0.0.1')
-    const headers = rawHeaders.map((text, at) => (at % 2 === 0 ? `${text}: ` : `${text}\r\n`)).join('')
+    const headers = rawHeaders
+      .map((text, at) => (at % 2 === 0 ? `${text}: ` : `${text}\r\n`))
+      .join('')
     far.write(
       `GET ${url.startsWith(PREFIX) ? url.slice(PREFIX.length) : '/outside'} HTTP/1.1\r\n${headers}\r\n`
     )

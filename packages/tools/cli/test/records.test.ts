@@ -63,7 +63,10 @@ test('a column has the type that it is given, and no number is guessed', async (
   assert.equal(await cell('', 'number'), undefined)
   for (const text of ['1,234', '1.234', '-', '4 €', '9007199254740993'])
     await assert.rejects(cell(text, 'number'), /line 2: /, text)
-  await assert.rejects(cell('1,234', 'number'), /or use the type point-number for 1,234\.5, or comma-number/)
+  await assert.rejects(
+    cell('1,234', 'number'),
+    /or use the type point-number for 1,234\.5, or comma-number/
+  )
   await assert.rejects(cell('maybe', 'boolean'), /"maybe" in the column x is none of true/)
   const [first] = await read('id;x\na;1,250\nb;4,5', new Map([['x', 'number']]))
   assert.equal(first?.fields.x, 1.25)
@@ -87,8 +90,14 @@ test('the dates of a column have one order of day and month', async (t) => {
     6
   )
   await assert.rejects(dates('1/31/2024', '5/5/2024', '31/1/2024'), /line 4: .* has the day first/)
-  await assert.rejects(dates('1/2/2024', '5/5/2024'), /line 2: .* use the type dmy-date or mdy-date/)
-  assert.match(JSON.stringify(await dates('1/2/2024', '1/31/2024', '3/4/2024')), /2024-01-02.*2024-03-04/)
+  await assert.rejects(
+    dates('1/2/2024', '5/5/2024'),
+    /line 2: .* use the type dmy-date or mdy-date/
+  )
+  assert.match(
+    JSON.stringify(await dates('1/2/2024', '1/31/2024', '3/4/2024')),
+    /2024-01-02.*2024-03-04/
+  )
   assert.match(JSON.stringify(await dates('1/2/2024', '31/1/2024')), /2024-02-01/)
 })
 
@@ -101,7 +110,10 @@ test('without a named column, the first line is the header, and a title is repor
     return { all: await Array.fromAsync(records, ({ fields }) => fields), warnings }
   }
   assert.deepEqual(await read('sep=;\n;\na;b\n1;2'), { all: [{ a: '1', b: '2' }], warnings: [] })
-  assert.match((await read('Report,May\na,b\n1,2')).warnings.join(), /columns Report, May by line 1/)
+  assert.match(
+    (await read('Report,May\na,b\n1,2')).warnings.join(),
+    /columns Report, May by line 1/
+  )
   await assert.rejects(read('Report\na;b\n1;2'), /line 1: this may be a title; .*--types NAME=text/)
   await assert.rejects(read(',,\n'), /has no header/)
 })
@@ -127,7 +139,10 @@ test('a mistake is refused with its line and its cause', async (t) => {
     ['id,name\na,b\nc,d,e', /line 3: the row has 3 cells/],
     ['id,name\na,b\nc,"d\ne,f', /line 3: a quote/],
     ['id,,x\na,b,c', /line 2: column 2 has a value, but no name/],
-    [Buffer.from(`id\n${'a\n'.repeat(70_000)}Zoë`, 'latin1'), /records is not UTF-8; save it as UTF-8/],
+    [
+      Buffer.from(`id\n${'a\n'.repeat(70_000)}Zoë`, 'latin1'),
+      /records is not UTF-8; save it as UTF-8/
+    ],
     [Buffer.from('id\na', 'utf16le'), /records is not UTF-8/],
     [Buffer.from('{"id": "Zoë"}', 'latin1'), /records is not UTF-8/],
     ['{"id": 1}\n{"id": 2,}', /line 2: the record is not JSON/],
@@ -140,7 +155,9 @@ test('a mistake is refused with its line and its cause', async (t) => {
 
 test('JSON is split as JSON.parse reads it, wherever its chunks end, and damaged JSON is refused in order', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'a{}[]",\\\né') })
-  const records = fc.array(fc.dictionary(text, fc.oneof(text, fc.array(fc.dictionary(text, fc.integer())))))
+  const records = fc.array(
+    fc.dictionary(text, fc.oneof(text, fc.array(fc.dictionary(text, fc.integer()))))
+  )
   const split = async (...chunks: string[]) =>
     (await Array.fromAsync(jsonRecords(Readable.from(chunks)))).map(({ fields }) => fields)
   const same = fc.property(records, fc.nat(), text, async (all, seed, noise) => {

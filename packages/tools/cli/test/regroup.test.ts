@@ -37,7 +37,10 @@ test('objects move from 4 groups to 300, which a restart keeps', async (t) => {
   const { node } = await start(t, data, 16)
   assert.equal((await node.ordered.groups()).length, 300)
   for (const id of ids)
-    assert.equal((await eventually(() => node.classes.call('counter', id, 'read', []))).value, Number(id))
+    assert.equal(
+      (await eventually(() => node.classes.call('counter', id, 'read', []))).value,
+      Number(id)
+    )
   assert.ok(((await node.ordered.set('lock', 'Ben')).revision ?? 0) > last)
   const { keys } = await node.ordered.keys({ prefix: 'counter/', limit: 30 })
   assert.deepEqual(

@@ -16,7 +16,13 @@ const counter = (edition: number, more = '') =>
   `export default class { count = 0; add() { return [${edition}, ++this.count] } ${more} }`
 
 async function cluster(t: TestContext, tuning = {}) {
-  const node = await createNode({ n: 1, r: 1, w: 1, workers: 1, tuning: { orderedGroups: 2, ...tuning } })
+  const node = await createNode({
+    n: 1,
+    r: 1,
+    w: 1,
+    workers: 1,
+    tuning: { orderedGroups: 2, ...tuning }
+  })
   const gateway = await startGateway(node, { ...LOOPBACK, page: LOOPBACK })
   t.after(() => gateway.stop().then(() => node.stop()))
   const attempt = (...words: string[]) => captured(...words, '--node', gateway.url)
@@ -38,7 +44,9 @@ test('the page of a project', async (t) => {
       writeFileSync(join(folder, name), content)
     }
   }
-  const settings = (page: string) => ({ 'package.json': `\uFEFF${JSON.stringify({ halley: { page } })}\r\n` })
+  const settings = (page: string) => ({
+    'package.json': `\uFEFF${JSON.stringify({ halley: { page } })}\r\n`
+  })
   const { node, attempt, halley, page, add } = await cluster(t)
   const deploy = (...flags: string[]) => halley('deploy', folder, ...saves, ...flags)
 
@@ -55,7 +63,8 @@ test('the page of a project', async (t) => {
   })
 
   await t.test('stops the whole deploy if its folder would publish more', async () => {
-    const refused = async (why: RegExp) => assert.match((await attempt('deploy', folder, ...saves)).err, why)
+    const refused = async (why: RegExp) =>
+      assert.match((await attempt('deploy', folder, ...saves)).err, why)
     write({ 'counter.ts': counter(2), ...settings('.') })
     await refused(/sources and secrets would be published/)
     write(settings('dist'))
@@ -67,19 +76,25 @@ test('the page of a project', async (t) => {
     assert.deepEqual(await add(), [1, 1])
   })
 
-  await t.test('waits for the end of a rollout, and a rollback takes one deploy at a time', async () => {
-    write({ 'out/site/index.html': 'two' })
-    assert.match(await deploy('--percent', '1'), /the page stays/)
-    assert.equal(await page(), 'one')
-    await deploy()
-    write({ 'counter.ts': counter(3) })
-    await halley('deploy', join(folder, 'counter.ts'), ...saves)
-    await halley('rollback')
-    assert.deepEqual([await add(), await page()], [[2, 2], 'two'])
-  })
+  await t.test(
+    'waits for the end of a rollout, and a rollback takes one deploy at a time',
+    async () => {
+      write({ 'out/site/index.html': 'two' })
+      assert.match(await deploy('--percent', '1'), /the page stays/)
+      assert.equal(await page(), 'one')
+      await deploy()
+      write({ 'counter.ts': counter(3) })
+      await halley('deploy', join(folder, 'counter.ts'), ...saves)
+      await halley('rollback')
+      assert.deepEqual([await add(), await page()], [[2, 2], 'two'])
+    }
+  )
 
   await t.test('returns with an undo', async () => {
-    write({ 'counter.ts': counter(4, 'onUpgrade() { this.count = 0 }'), 'out/site/index.html': 'four' })
+    write({
+      'counter.ts': counter(4, 'onUpgrade() { this.count = 0 }'),
+      'out/site/index.html': 'four'
+    })
     await deploy()
     assert.deepEqual([await add(), await page()], [[4, 1], 'four'])
     assert.match(await halley('undo', '--dry-run', ...saves), /the earlier page is served again/)
@@ -88,21 +103,36 @@ test('the page of a project', async (t) => {
     assert.deepEqual([await add(), await page()], [[2, 3], 'two'])
   })
 
-  await t.test('returns with an undo although another class was deployed since, which stays', async () => {
-    write({ 'other.ts': counter(1), 'counter.ts': counter(2), 'out/site/index.html': 'two' })
-    await deploy()
-    write({ 'counter.ts': counter(5, 'onUpgrade() { this.count = 0 }'), 'out/site/index.html': 'five' })
-    await deploy()
-    write({ 'other.ts': counter(6) })
-    await halley('deploy', join(folder, 'other.ts'), ...saves)
-    const undone = await halley('undo', '--yes', ...saves)
-    const editions = async () => [await add(), await node.object('other', 'a').add!(), await page()]
-    assert.deepEqual(await editions(), [[2, 4], [6, 1], 'two'])
-    await halley('undo', /"halley undo (\S+)"/.exec(undone)?.[1] ?? assert.fail(undone), '--yes', ...saves)
-    assert.deepEqual(await editions(), [[5, 1], [6, 2], 'five'])
-    await halley('rollback')
-    assert.equal(await page(), 'two')
-  })
+  await t.test(
+    'returns with an undo although another class was deployed since, which stays',
+    async () => {
+      write({ 'other.ts': counter(1), 'counter.ts': counter(2), 'out/site/index.html': 'two' })
+      await deploy()
+      write({
+        'counter.ts': counter(5, 'onUpgrade() { this.count = 0 }'),
+        'out/site/index.html': 'five'
+      })
+      await deploy()
+      write({ 'other.ts': counter(6) })
+      await halley('deploy', join(folder, 'other.ts'), ...saves)
+      const undone = await halley('undo', '--yes', ...saves)
+      const editions = async () => [
+        await add(),
+        await node.object('other', 'a').add!(),
+        await page()
+      ]
+      assert.deepEqual(await editions(), [[2, 4], [6, 1], 'two'])
+      await halley(
+        'undo',
+        /"halley undo (\S+)"/.exec(undone)?.[1] ?? assert.fail(undone),
+        '--yes',
+        ...saves
+      )
+      assert.deepEqual(await editions(), [[5, 1], [6, 2], 'five'])
+      await halley('rollback')
+      assert.equal(await page(), 'two')
+    }
+  )
 
   await t.test('moves to another cluster with an export', async (t) => {
     await halley('export', join(folder, 'all.jsonl'))
@@ -197,7 +227,10 @@ test('a rollback takes back one deploy, whatever came before it', async (t) => {
       await deploy('counter', 5, '--percent', '40')
       await deploy('alone', 5)
       await deploy('counter', 5, '--percent', percent)
-      assert.match(await halley('rollback'), /again\n {2}counter has its earlier code for all instances/)
+      assert.match(
+        await halley('rollback'),
+        /again\n {2}counter has its earlier code for all instances/
+      )
       assert.deepEqual([new Set(await editions()), await editionOf('alone')], [new Set([2]), 5])
       await halley('rollback')
       assert.deepEqual([await editionOf('alone'), await editionOf('counter')], [1, 2])
@@ -217,7 +250,10 @@ test('a rollback takes back one deploy, whatever came before it', async (t) => {
     ] as const) {
       await deploy('counter', edition, '--percent', percent)
       assert.notDeepEqual(await editions(), before)
-      assert.match(await halley('rollback'), /again\n {2}counter has its earlier share again: .* 40 %/)
+      assert.match(
+        await halley('rollback'),
+        /again\n {2}counter has its earlier share again: .* 40 %/
+      )
       assert.deepEqual([await editions(), await editionOf('alone')], [before, 5])
     }
     await halley('rollback')
@@ -239,7 +275,10 @@ test('a rollback takes back one deploy, whatever came before it', async (t) => {
   await t.test('of a share that the library has grown', async () => {
     await deploy('counter', 7, '--percent', '40')
     await deploy('alone', 7)
-    await node.classes.deploy('counter', { code: await readObject(join(folder, 'counter.ts')), percent: 80 })
+    await node.classes.deploy('counter', {
+      code: await readObject(join(folder, 'counter.ts')),
+      percent: 80
+    })
     assert.match(await halley('rollback'), /counter .* its share has ended/)
     assert.deepEqual([await shares(), await editionOf('alone')], [[100, 100], 7])
   })
@@ -260,7 +299,10 @@ test('a rollback takes back one deploy, whatever came before it', async (t) => {
     await deploy('alone', 8)
     await halley('class', 'rollback', 'counter')
     await deploy('alone', 9)
-    assert.match(await halley('rollback', '--list'), /Z +counter *\n.*Z +alone *\n.*Z +alone +current\s*$/)
+    assert.match(
+      await halley('rollback', '--list'),
+      /Z +counter *\n.*Z +alone *\n.*Z +alone +current\s*$/
+    )
     await halley('rollback')
     await halley('rollback')
     assert.deepEqual([await editionOf('alone'), await editionOf('counter')], [1, 2])

@@ -18,7 +18,8 @@ test('runs are started, followed and operated', async (t) => {
   await writeFile(tokens, 'operate operator\nread reader\ncall:approve page')
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0, tokens })
   t.after(() => gateway.stop().then(() => node.stop()))
-  const halley = (...args: string[]) => captured(...args, '--node', gateway.url, '--token', 'operator')
+  const halley = (...args: string[]) =>
+    captured(...args, '--node', gateway.url, '--token', 'operator')
   const run = (command: string, ...args: string[]) => halley('run', command, 'approve', ...args)
   const deploy = async (changes = {}) => {
     await writeFile(file, approveText(changes))
@@ -37,7 +38,10 @@ test('runs are started, followed and operated', async (t) => {
     return [response.status, response.ok ? json : json.error?.code] as const
   }
   await writeFile(join(folder, 'ledger.ts'), LEDGER)
-  assert.match(await deploy(), /the workflow approve runs \S+\n +version +1\n +arguments +euros: number\n/)
+  assert.match(
+    await deploy(),
+    /the workflow approve runs \S+\n +version +1\n +arguments +euros: number\n/
+  )
 
   await t.test('follow prints the progress and the result', async () => {
     const followed = run('start', 'a/b ü', '120', '--follow', '--user', 'ann')
@@ -113,8 +117,14 @@ test('runs are started, followed and operated', async (t) => {
       /error\n +worse +failed .* WORKFLOW_THREW$/
     )
     assert.match((await halley('run', 'list')).out, /approve +0 +1 +1 +2 +1$/)
-    assert.match((await halley('class', 'status', 'approve')).out, /^approve has 5 runs\n[\s\S]*2 failed/)
-    assert.match((await halley('inspect', 'approve/bad', '--ordered')).out, /halley run show approve bad/)
+    assert.match(
+      (await halley('class', 'status', 'approve')).out,
+      /^approve has 5 runs\n[\s\S]*2 failed/
+    )
+    assert.match(
+      (await halley('inspect', 'approve/bad', '--ordered')).out,
+      /halley run show approve bad/
+    )
 
     const saved = join(folder, 'bad.json')
     await writeFile(saved, `\ufeff${(await run('journal', 'bad')).out}\r\n`)
@@ -152,7 +162,8 @@ test('runs are started, followed and operated', async (t) => {
     )
     await deploy(fix)
     assert.match((await run('resume', '--all')).out, /worse has version 3.*\n.*bad has version 3/)
-    for (const id of ['bad', 'worse']) assert.equal(JSON.parse((await run('follow', id)).out).by, 'nobody')
+    for (const id of ['bad', 'worse'])
+      assert.equal(JSON.parse((await run('follow', id)).out).by, 'nobody')
     const headers = { authorization: 'Bearer operator' }
     const metrics = await (await fetch(`${gateway.url}/metrics`, { headers })).text()
     const counts = [
@@ -164,7 +175,9 @@ test('runs are started, followed and operated', async (t) => {
       'run_steps'
     ]
     assert.deepEqual(
-      counts.map((name) => Number(new RegExp(`^halley_${name}_total\\S* (\\d+)`, 'm').exec(metrics)?.[1])),
+      counts.map((name) =>
+        Number(new RegExp(`^halley_${name}_total\\S* (\\d+)`, 'm').exec(metrics)?.[1])
+      ),
       [5, 3, 2, 1, 2, 18]
     )
   })
@@ -194,62 +207,74 @@ test('runs are started, followed and operated', async (t) => {
     ])
   })
 
-  await t.test('a deploy saves no runs, and a restore keeps both their code and the latest', async () => {
-    const backup = join(temporaryFolder(t), 'backup.jsonl')
-    await run('start', 'restored', '1')
-    await asks('restored')
-    await halley('export', backup)
-    await writeFile(file, approveText({ by: "'the latest'" }))
-    const deployed = await halley('deploy', folder)
-    assert.doesNotMatch(deployed.out + deployed.err, /saved/)
-    const restored = await halley('restore', backup, 'approve/restored', '--ordered', '--no-save')
-    assert.equal(restored.code, 0, restored.err)
-    assert.doesNotMatch((await halley('restore', backup, '--no-save')).out, /onUpgrade/)
-    await run('start', 'later', '1')
-    for (const [id, by] of Object.entries({ restored: 'ANN', later: 'the latest' })) {
-      await run('signal', id, 'answer', '{"by": "ann"}')
-      assert.deepEqual(await node.workflow('approve', id).result(), { by, euros: 1 })
+  await t.test(
+    'a deploy saves no runs, and a restore keeps both their code and the latest',
+    async () => {
+      const backup = join(temporaryFolder(t), 'backup.jsonl')
+      await run('start', 'restored', '1')
+      await asks('restored')
+      await halley('export', backup)
+      await writeFile(file, approveText({ by: "'the latest'" }))
+      const deployed = await halley('deploy', folder)
+      assert.doesNotMatch(deployed.out + deployed.err, /saved/)
+      const restored = await halley('restore', backup, 'approve/restored', '--ordered', '--no-save')
+      assert.equal(restored.code, 0, restored.err)
+      assert.doesNotMatch((await halley('restore', backup, '--no-save')).out, /onUpgrade/)
+      await run('start', 'later', '1')
+      for (const [id, by] of Object.entries({ restored: 'ANN', later: 'the latest' })) {
+        await run('signal', id, 'answer', '{"by": "ann"}')
+        assert.deepEqual(await node.workflow('approve', id).result(), { by, euros: 1 })
+      }
     }
-  })
+  )
 
-  await t.test('plain HTTP has statuses, waits for the end, and has the rights of calls', async () => {
-    assert.deepEqual(await http('page', 'POST', 'approve/web', '[1]'), [403, 'RUN_FORBIDDEN'])
-    assert.deepEqual(await http('page', 'GET', 'approve/open'), [403, 'RUN_FORBIDDEN'])
-    await deploy({ more: "export const allow = ({ action }) => action !== 'cancel'" })
-    assert.deepEqual(await http('page', 'POST', 'approve/web', '[1]'), [201, { isNew: true }])
-    await asks('web')
-    assert.partialDeepStrictEqual(await http('page', 'POST', 'approve/web?wait=10ms', '[2]'), [
-      200,
-      { isNew: false, state: 'waiting' }
-    ])
-    const ended = http('page', 'GET', 'approve/web?wait=5m')
-    for (const [token, method, path, ...expected] of [
-      ['page', 'POST', 'approve/web/cancel', 403, 'RUN_FORBIDDEN'],
-      ['page', 'POST', 'approve/web/resume', 403, 'RIGHT_MISSING'],
-      ['page', 'GET', 'approve/web/journal', 403, 'RIGHT_MISSING'],
-      ['page', 'GET', 'approve/web/timeline', 403, 'RIGHT_MISSING'],
-      ['page', 'GET', 'approve', 403, 'RIGHT_MISSING'],
-      ['page', 'GET', 'ledger/web', 403, 'RIGHT_MISSING'],
-      ['reader', 'POST', 'approve/web/signals/answer', 403, 'RIGHT_MISSING'],
-      ['reader', 'GET', 'approve/none', 404, 'RUN_UNKNOWN'],
-      ['reader', 'GET', 'approve/none?wait=10ms', 404, 'RUN_UNKNOWN'],
-      ['reader', 'GET', 'approve/web?wait=11m', 400, 'REQUEST_INVALID'],
-      ['operator', 'GET', 'approve?state=lost', 400, 'REQUEST_INVALID'],
-      ['operator', 'POST', 'approve/web/resume', 409, 'RUN_NOT_FAILED']
-    ] as const)
-      assert.deepEqual(await http(token, method, path), expected, path)
-    assert.deepEqual(await http('page', 'POST', 'approve/web/signals/answer', '{"by": "cy"}'), [200, {}])
-    const [, status] = await ended
-    assert.partialDeepStrictEqual(status, { state: 'completed', result: { by: 'CY', euros: 1 } })
-    assert.equal('caller' in (status as object), false)
-  })
+  await t.test(
+    'plain HTTP has statuses, waits for the end, and has the rights of calls',
+    async () => {
+      assert.deepEqual(await http('page', 'POST', 'approve/web', '[1]'), [403, 'RUN_FORBIDDEN'])
+      assert.deepEqual(await http('page', 'GET', 'approve/open'), [403, 'RUN_FORBIDDEN'])
+      await deploy({ more: "export const allow = ({ action }) => action !== 'cancel'" })
+      assert.deepEqual(await http('page', 'POST', 'approve/web', '[1]'), [201, { isNew: true }])
+      await asks('web')
+      assert.partialDeepStrictEqual(await http('page', 'POST', 'approve/web?wait=10ms', '[2]'), [
+        200,
+        { isNew: false, state: 'waiting' }
+      ])
+      const ended = http('page', 'GET', 'approve/web?wait=5m')
+      for (const [token, method, path, ...expected] of [
+        ['page', 'POST', 'approve/web/cancel', 403, 'RUN_FORBIDDEN'],
+        ['page', 'POST', 'approve/web/resume', 403, 'RIGHT_MISSING'],
+        ['page', 'GET', 'approve/web/journal', 403, 'RIGHT_MISSING'],
+        ['page', 'GET', 'approve/web/timeline', 403, 'RIGHT_MISSING'],
+        ['page', 'GET', 'approve', 403, 'RIGHT_MISSING'],
+        ['page', 'GET', 'ledger/web', 403, 'RIGHT_MISSING'],
+        ['reader', 'POST', 'approve/web/signals/answer', 403, 'RIGHT_MISSING'],
+        ['reader', 'GET', 'approve/none', 404, 'RUN_UNKNOWN'],
+        ['reader', 'GET', 'approve/none?wait=10ms', 404, 'RUN_UNKNOWN'],
+        ['reader', 'GET', 'approve/web?wait=11m', 400, 'REQUEST_INVALID'],
+        ['operator', 'GET', 'approve?state=lost', 400, 'REQUEST_INVALID'],
+        ['operator', 'POST', 'approve/web/resume', 409, 'RUN_NOT_FAILED']
+      ] as const)
+        assert.deepEqual(await http(token, method, path), expected, path)
+      assert.deepEqual(await http('page', 'POST', 'approve/web/signals/answer', '{"by": "cy"}'), [
+        200,
+        {}
+      ])
+      const [, status] = await ended
+      assert.partialDeepStrictEqual(status, { state: 'completed', result: { by: 'CY', euros: 1 } })
+      assert.equal('caller' in (status as object), false)
+    }
+  )
 
   await t.test('a cleanup that a bad deploy has failed is found and resumed', async () => {
     const deployed = async (name: string, text: string) => {
       await writeFile(join(folder, name), text)
       assert.equal((await halley('deploy', join(folder, name))).code, 0)
     }
-    await deployed('bank.js', "export default class Bank {\n release() { throw new Error('a bug') } }")
+    await deployed(
+      'bank.js',
+      "export default class Bank {\n release() { throw new Error('a bug') } }"
+    )
     await deployed(
       'sale.js',
       `export default async function sale() {
@@ -264,8 +289,13 @@ test('runs are started, followed and operated', async (t) => {
         await sale('list', ...flags),
         /1 cancelled \(1 cleanup-failed\)\n.*\n +7 .*cleanup: METHOD_THREW$/
       )
-    assert.match(await sale('show', '7'), /at sale.js:2:.*thrown at bank.js:2:.*halley run resume sale 7/s)
-    const metrics = await fetch(`${gateway.url}/metrics`, { headers: { authorization: 'Bearer operator' } })
+    assert.match(
+      await sale('show', '7'),
+      /at sale.js:2:.*thrown at bank.js:2:.*halley run resume sale 7/s
+    )
+    const metrics = await fetch(`${gateway.url}/metrics`, {
+      headers: { authorization: 'Bearer operator' }
+    })
     // The other one is the forced cancellation above.
     assert.match(await metrics.text(), /^halley_run_cleanups_failed_total\S* 2$/m)
     await deployed('bank.js', 'export default class Bank { release() {} }')
@@ -305,16 +335,22 @@ test('runs are started, followed and operated', async (t) => {
     const heir = await lease('show', '1')
     assert.match(heir, /cleanup +in an earlier run with this id/)
     assert.doesNotMatch(heir, /halley run resume/)
-    assert.match(await lease('resume', '--all', '--cleanups'), /^no cleanup of lease can be resumed$/)
+    assert.match(
+      await lease('resume', '--all', '--cleanups'),
+      /^no cleanup of lease can be resumed$/
+    )
 
     const failures = async () =>
-      (await (await fetch(metrics.url, { headers: { authorization: 'Bearer operator' } })).text()).match(
-        /^halley_run_cleanups_failed_total.*/m
-      )![0]
+      (
+        await (await fetch(metrics.url, { headers: { authorization: 'Bearer operator' } })).text()
+      ).match(/^halley_run_cleanups_failed_total.*/m)![0]
     const before = await failures()
     await lease('cancel', '1')
     await lease('follow', '1')
     assert.equal(await failures(), before)
-    assert.match((await halley('run', 'resume', 'lease', '1')).err, /stays listed until you delete it/)
+    assert.match(
+      (await halley('run', 'resume', 'lease', '1')).err,
+      /stays listed until you delete it/
+    )
   })
 })

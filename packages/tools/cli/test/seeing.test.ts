@@ -48,7 +48,9 @@ const ALLOWED = { copies: 100_000, copiesOfOneHome: 25_000 }
 
 test('status shows counters that are not 0, and lists trouble separately', async (t) => {
   const zeros = Object.fromEntries(Object.keys(COUNTERS).map((name) => [name, 0]))
-  const quiet = await printed(t, 'status', { status: { load: { reads: 0, hints: 0 }, counters: zeros } })
+  const quiet = await printed(t, 'status', {
+    status: { load: { reads: 0, hints: 0 }, counters: zeros }
+  })
   assert.match(quiet, /in flight +nothing\n +trouble +none\n +counted +nothing yet\n/)
   const counters = { ...zeros, puts: 12_345, storesRefused: 2, readQuorumsUnmet: 1 }
   const busy = await printed(t, 'status', { status: { load: { reads: 3, hints: 0 }, counters } })
@@ -72,7 +74,9 @@ test('status lists the versions of all nodes if they differ', async (t) => {
   })
   assert.match(same, /version +1\.3\.0\n/)
   const others = [{ ...program, nodes: 2 }, { version: '1.2.0', forms: 1, nodes: 1 }, { nodes: 1 }]
-  const mixed = await printed(t, 'status', { status: { programs: { ...program, readByAll: 1, others } } })
+  const mixed = await printed(t, 'status', {
+    status: { programs: { ...program, readByAll: 1, others } }
+  })
   assert.match(
     mixed,
     /version +1\.3\.0 \(forms 3\); not all nodes run the same:\n +2 × 1\.3\.0 \(forms 3\)\n +1 × 1\.2\.0 \(forms 1\)\n +1 × unknown/
@@ -105,7 +109,9 @@ test('hints lists for each home the number, the age and the next try', async (t)
     { home: 'nodeC', copies: 20, sending: 16, up: true, oldestMs: 5_000, nextTryMs: 4_000 },
     { home: 'nodeD', copies: 1, sending: 0, up: true, oldestMs: 5_000, nextTryMs: 4_000 }
   ]
-  const out = await printed(t, 'hints', { hints: { copies: 25_024, homes: 5, allowed: ALLOWED, kept } })
+  const out = await printed(t, 'hints', {
+    hints: { copies: 25_024, homes: 5, allowed: ALLOWED, kept }
+  })
   const [total, , ...rows] = out.split('\n').map((line) => line.trim().split(/ {2,}/))
   assert.match(total?.[0] ?? '', /^25,024 copies are kept for 5 other nodes /)
   assert.deepEqual(rows, [
@@ -113,7 +119,9 @@ test('hints lists for each home the number, the age and the next try', async (t)
     ['nodeC', 'up', '20', '5 s', '16 on their way'],
     ['nodeD', 'up', '1', '5 s', 'in 4 s'],
     ['and 2 more, with fewer copies each'],
-    ['Copies for a node that never returns go to other nodes; in a ring, after halley leave with its id']
+    [
+      'Copies for a node that never returns go to other nodes; in a ring, after halley leave with its id'
+    ]
   ])
 })
 
@@ -143,7 +151,13 @@ test('health says whether another node may be stopped, and fails with --before-s
     { ...common, message: summary, effects: ['degraded'] },
     { ...common, message: 'the disk refuses writes', effects: [] }
   ] as const
-  const health = { summary, copies, problems, beforeStop: [summary], warnings: ['the disk refuses writes'] }
+  const health = {
+    summary,
+    copies,
+    problems,
+    beforeStop: [summary],
+    warnings: ['the disk refuses writes']
+  }
   assert.equal(
     await printed(t, 'health', { health }),
     `${summary}\n  warnings    the disk refuses writes\n  what to do  Wait\n  next stop   stop no other node now`
@@ -151,7 +165,9 @@ test('health says whether another node may be stopped, and fails with --before-s
   const early = await answered(t, ['health', '--before-stop'], { health })
   assert.deepEqual([early.code, early.out], [1, ''])
   assert.equal(early.err, `halley: stop no other node now: ${summary} (STOP_UNSAFE)`)
-  const safe = await answered(t, ['health', '--before-stop'], { health: { ...health, beforeStop: [] } })
+  const safe = await answered(t, ['health', '--before-stop'], {
+    health: { ...health, beforeStop: [] }
+  })
   assert.equal(safe.code, 0)
   assert.match(safe.out, /another node may be stopped now/)
 })
@@ -185,6 +201,12 @@ test('health --check fails if requests would', async (t) => {
   }
   const check = (health: Partial<HealthView>) =>
     answered(t, ['health', '--check'], { health: { ...calm, ...health } })
-  assert.equal((await check({ beforeStop: ['reads and writes need 2 nodes, and no more are up'] })).code, 0)
-  assert.equal((await check({ failing: ['no room'] })).err, 'halley: requests fail: no room (NOT_SERVING)')
+  assert.equal(
+    (await check({ beforeStop: ['reads and writes need 2 nodes, and no more are up'] })).code,
+    0
+  )
+  assert.equal(
+    (await check({ failing: ['no room'] })).err,
+    'halley: requests fail: no room (NOT_SERVING)'
+  )
 })

@@ -55,7 +55,11 @@ test('what an application cannot do, or cannot read, is refused with the reason'
       /Unknown option '--append-only'; topics takes the options of halley start/
     ],
     [['topics', '--users', join(folder, 'absent')], 1, /topics cannot start: .*absent: ENOENT/],
-    [['topics', '--address', '0.0.0.0:0'], 1, /--address at 0\.0\.0\.0 .*--users <file>.*--insecure/],
+    [
+      ['topics', '--address', '0.0.0.0:0'],
+      1,
+      /--address at 0\.0\.0\.0 .*--users <file>.*--insecure/
+    ],
     [
       ['topics', '--address', '0.0.0.0:0', '--users', 'users'],
       1,

@@ -39,13 +39,18 @@ test('objects that were set aside can be exported, restored and dropped', async 
     const { out, err } = await captured(...words, '--node', gateway.url)
     return out + err
   }
-  assert.match(await halley('health'), /has set aside.*halley export FILE --set-aside.*--drop-set-aside/s)
+  assert.match(
+    await halley('health'),
+    /has set aside.*halley export FILE --set-aside.*--drop-set-aside/s
+  )
   assert.equal((await node.get('k1')).found, false)
 
   await node.set('k2', 'new')
   assert.equal(await halley('export', file, '--set-aside'), `exported 70 objects to ${file}`)
   assert.match(await halley('import', file, '--if-absent', 'k1', 'k2'), /imported 1 object/)
-  const values = await Promise.all(['k1', 'k2', 'k3'].map(async (key) => (await node.get(key)).value))
+  const values = await Promise.all(
+    ['k1', 'k2', 'k3'].map(async (key) => (await node.get(key)).value)
+  )
   assert.deepEqual(values, ['old k1', 'new', undefined])
 
   assert.match(await halley('repair', 'k3', '--drop-set-aside'), /takes no key/)

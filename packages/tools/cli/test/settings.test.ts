@@ -16,7 +16,9 @@ async function optionsOf(t: TestContext, content: string | Buffer, ...flags: str
   const folder = temporaryFolder(t)
   const file = join(folder, 'node.json')
   writeFileSync(file, content)
-  const command = withStartFlags(new Command().exitOverride().configureOutput({ writeErr: () => {} }))
+  const command = withStartFlags(
+    new Command().exitOverride().configureOutput({ writeErr: () => {} })
+  )
   await command.action(() => {}).parseAsync(['--config', file, ...flags], { from: 'user' })
   return { folder, options: command.opts() }
 }
@@ -25,20 +27,46 @@ test('settings pass through the parsers of their flags, and flags and variables 
   process.env.HALLEY_HTTP = '127.0.0.1:9'
   t.after(() => delete process.env.HALLEY_HTTP)
   const settings = {
-    ...{ data: 'a\\b', 'secret-file': ['new', '/old'], 'jwt-keys': 'https://id.example/keys', mdns: true },
-    ...{ workers: 2, relay: 'off', 'check-every': '2s', listen: '/x', bootstrap: ['/y'], http: 'h:1' }
+    ...{
+      data: 'a\\b',
+      'secret-file': ['new', '/old'],
+      'jwt-keys': 'https://id.example/keys',
+      mdns: true
+    },
+    ...{
+      workers: 2,
+      relay: 'off',
+      'check-every': '2s',
+      listen: '/x',
+      bootstrap: ['/y'],
+      http: 'h:1'
+    }
   }
   const { folder, options } = await optionsOf(t, JSON.stringify(settings), '--bootstrap', '/z')
   const { config: _, placement: __, ...given } = options
   assert.deepEqual(given, {
-    ...{ data: join(folder, 'a/b'), secretFile: [join(folder, 'new'), '/old'], mdns: true, workers: 2 },
-    ...{ jwtKeys: 'https://id.example/keys', relay: 0, checkEvery: 2_000, listen: ['/x'], bootstrap: ['/z'] },
+    ...{
+      data: join(folder, 'a/b'),
+      secretFile: [join(folder, 'new'), '/old'],
+      mdns: true,
+      workers: 2
+    },
+    ...{
+      jwtKeys: 'https://id.example/keys',
+      relay: 0,
+      checkEvery: 2_000,
+      listen: ['/x'],
+      bootstrap: ['/z']
+    },
     http: { host: '127.0.0.1', port: 9 }
   })
 })
 
 test('the DHT of BitTorrent takes a list of addresses', async (t) => {
-  const { options } = await optionsOf(t, JSON.stringify({ bittorrent: ['127.0.0.1:6881', '[::1]:6881'] }))
+  const { options } = await optionsOf(
+    t,
+    JSON.stringify({ bittorrent: ['127.0.0.1:6881', '[::1]:6881'] })
+  )
   assert.deepEqual(options.bittorrent, ['127.0.0.1:6881', '[::1]:6881'])
 })
 
@@ -65,7 +93,10 @@ test('the default data folder is beside the file', async (t) => {
 
 test('a wrong setting is refused with its line and its cause', async (t) => {
   const cases = [
-    ['"secret-fiel": "s"', /line 2: there is no setting "secret-fiel"; the nearest one is "secret-file"/],
+    [
+      '"secret-fiel": "s"',
+      /line 2: there is no setting "secret-fiel"; the nearest one is "secret-file"/
+    ],
     ['"allowOrigins": []', /the nearest one is "allow-origin"/],
     ['"secret": "s"', /the nearest one is "secret-file"/],
     ['"workers": 0', /line 2: the setting "workers" is invalid. A whole number from 1 to 64/],
@@ -100,7 +131,10 @@ test('any JSON text of settings is read as JSON.parse reads it, and damaged text
 })
 
 test('settings may be written as in JavaScript, which a parser of JSON with comments would refuse', () => {
-  const read = parseSettings("{ workers: 1_000, 'data': 'a' }", 'f').map(({ name, value }) => [name, value])
+  const read = parseSettings("{ workers: 1_000, 'data': 'a' }", 'f').map(({ name, value }) => [
+    name,
+    value
+  ])
   assert.deepEqual(Object.fromEntries(read), { workers: 1_000, data: 'a' })
 })
 
@@ -128,7 +162,8 @@ test('cluster init writes private files that name each other, and replaces none'
   const { options } = await optionsOf(t, text)
   assert.deepEqual(options.announce, ['/dns4/a.example/tcp/4001'])
   assert.deepEqual(options.bootstrap, ['/ip4/10.0.0.2/tcp/4001', '/ip6/fd00::3/tcp/4001'])
-  if (process.platform !== 'win32') assert.equal(statSync(join(out, 'node-1/secret')).mode & 0o777, 0o600)
+  if (process.platform !== 'win32')
+    assert.equal(statSync(join(out, 'node-1/secret')).mode & 0o777, 0o600)
   assert.equal(await init(), 1)
   assert.match(errors.at(-1) ?? '', /NAME_TAKEN/)
   assert.equal(readFileSync(join(out, 'node-1/node.json'), 'utf8'), text)

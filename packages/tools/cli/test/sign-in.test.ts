@@ -47,7 +47,12 @@ after(async () => {
 })
 
 function clientOf(t: TestContext, options: ClientOptions) {
-  const client = createClient({ nodes: gateway.url, token: 'page', timeoutMs: LIMIT_MS, ...options })
+  const client = createClient({
+    nodes: gateway.url,
+    token: 'page',
+    timeoutMs: LIMIT_MS,
+    ...options
+  })
   t.after(() => client.close())
   return client
 }
@@ -62,25 +67,27 @@ for (const isOrdered of [false, true]) {
     return key
   }
   const http = (path: string, headers: Record<string, string> = {}) =>
-    fetch(`${gateway.url}/v1/${space}/${path}`, { headers: { authorization: 'Bearer page', ...headers } })
+    fetch(`${gateway.url}/v1/${space}/${path}`, {
+      headers: { authorization: 'Bearer page', ...headers }
+    })
 
   test(`${space}: handlers see each user and each set of claims, through any node`, async () => {
     const key = await created('who')
     for (const name of 'abc') {
       for (const role of ['admin', 'guest', 'admin'])
-        assert.deepEqual((await at(name).get(key, { jwt: await idp.sign('ann', { role }) })).value, [
-          ANN,
-          role,
-          0
-        ])
+        assert.deepEqual(
+          (await at(name).get(key, { jwt: await idp.sign('ann', { role }) })).value,
+          [ANN, role, 0]
+        )
       assert.deepEqual((await at(name).get(key)).value, [null, null, 0])
     }
-    assert.deepEqual((await at('d').get(key, { actAs: { user: 'cy', claims: { role: 'x' } } })).value, [
-      'cy',
-      'x',
-      0
-    ])
-    await assert.rejects(at('d').get(key, { jwt: await idp.sign('ann') }), { code: 'SIGN_IN_UNSUPPORTED' })
+    assert.deepEqual(
+      (await at('d').get(key, { actAs: { user: 'cy', claims: { role: 'x' } } })).value,
+      ['cy', 'x', 0]
+    )
+    await assert.rejects(at('d').get(key, { jwt: await idp.sign('ann') }), {
+      code: 'SIGN_IN_UNSUPPORTED'
+    })
   })
 
   test(`${space}: handlers see 200 groups, as Entra lists them, and an id of 64 bits`, async (t) => {
@@ -92,8 +99,12 @@ for (const isOrdered of [false, true]) {
     const more = `"aio":"${'x'.repeat(1_000)}","tenant":1234567890123456789`
     const jwt = await idp.signText('ann', `"groups":${JSON.stringify(groups)},${more}`)
     const wanted = [200, '1234567890123456789']
-    for (const name of 'abc') assert.deepEqual((await at(name).get('groups', { jwt })).value, wanted)
-    assert.deepEqual((await inSpace(clientOf(t, { jwt })).watch('groups').next()).value?.value, wanted)
+    for (const name of 'abc')
+      assert.deepEqual((await at(name).get('groups', { jwt })).value, wanted)
+    assert.deepEqual(
+      (await inSpace(clientOf(t, { jwt })).watch('groups').next()).value?.value,
+      wanted
+    )
     assert.partialDeepStrictEqual(await (await http('groups', { 'halley-jwt': jwt })).json(), {
       value: wanted
     })
@@ -102,8 +113,14 @@ for (const isOrdered of [false, true]) {
   test(`${space}: a retry with a fresh JWT gets the first answer, and another user does not`, async () => {
     const key = await created('retried')
     const put = async (name: string, sub: string) =>
-      (await at(name).put(key, { value: 0, update: true, idempotencyKey: 'same', jwt: await idp.sign(sub) }))
-        .value
+      (
+        await at(name).put(key, {
+          value: 0,
+          update: true,
+          idempotencyKey: 'same',
+          jwt: await idp.sign(sub)
+        })
+      ).value
     assert.deepEqual(
       [await put('a', 'ann'), await put('b', 'ann'), await put('c', 'bo')],
       [
@@ -172,7 +189,9 @@ for (const isOrdered of [false, true]) {
     assert.match(await (await events).text(), /JWT_EXPIRED.*\s*$/)
     await until(() => jwts.length === 0)
     await at('a').put(key, { value: 0, update: true })
-    await until(async () => isDeepStrictEqual((await renewing.next()).value?.value, [ANN, 'new', 1]))
+    await until(async () =>
+      isDeepStrictEqual((await renewing.next()).value?.value, [ANN, 'new', 1])
+    )
   })
 
   test(`${space}: acting as a user needs the right operate`, async () => {
@@ -204,13 +223,18 @@ for (const isOrdered of [false, true]) {
     const file = join(folder, 'jwt')
     writeFileSync(file, `${await idp.sign('ann', { role: 'guest' })}\r\n`)
     assert.deepEqual(await answer('page', 'get', key, '--jwt', `@${file}`), [ANN, 'guest', 0])
-    assert.deepEqual(await answer('admin', 'get', key, '--user', 'Zoë & co', '--claims', '{"role": "a+b"}'), [
-      'Zoë & co',
-      'a+b',
-      0
+    assert.deepEqual(
+      await answer('admin', 'get', key, '--user', 'Zoë & co', '--claims', '{"role": "a+b"}'),
+      ['Zoë & co', 'a+b', 0]
+    )
+    assert.deepEqual(
+      await answer('admin', 'put', key, '--value', '0', '--update', '--user', 'cy'),
+      ['cy', 1]
+    )
+    assert.deepEqual(await answer('page', 'set', key, '0', '--update', '--jwt', `@${file}`), [
+      ANN,
+      2
     ])
-    assert.deepEqual(await answer('admin', 'put', key, '--value', '0', '--update', '--user', 'cy'), ['cy', 1])
-    assert.deepEqual(await answer('page', 'set', key, '0', '--update', '--jwt', `@${file}`), [ANN, 2])
     for (const command of ['delete', 'watch']) {
       assert.match((await halley('page', command, key, '--user', 'cy')).err, /RIGHT_MISSING/)
       assert.match((await halley('page', command, key, '--jwt', 'nonsense')).err, /JWT_INVALID/)

@@ -33,7 +33,10 @@ test('a node starts, answers every command, and stops cleanly on SIGTERM', async
   assert.match(put.out, /^stored greeting\n {2}version /)
   const got = await captured('get', 'greeting', ...at, '--json')
   assert.deepEqual(JSON.parse(got.out).value, { value: 'Hello world!', gets: 1 })
-  assert.match((await captured('inspect', 'greeting', ...at)).out, /sha256 [0-9a-f]{64}\n {2}handlers +onGet/)
+  assert.match(
+    (await captured('inspect', 'greeting', ...at)).out,
+    /sha256 [0-9a-f]{64}\n {2}handlers +onGet/
+  )
   assert.equal((await captured('lookup', 'greeting', ...at)).code, 0)
   assert.equal((await captured('peers', ...at)).code, 0)
   assert.match((await captured('status', ...at)).out, /puts 1/)
@@ -66,7 +69,10 @@ test('the log has a line for each event, with its time, also as text', async (t)
   const node = await started(t, '--log', 'text', '--owner-cpu', '777')
   await node.complains('\n')
   const time = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z/
-  assert.match(node.err, new RegExp(`${time.source} info  node \\S+ has started: .* n=1 .*ownerCpuMs=777\n$`))
+  assert.match(
+    node.err,
+    new RegExp(`${time.source} info  node \\S+ has started: .* n=1 .*ownerCpuMs=777\n$`)
+  )
 })
 
 const full = process.platform !== 'linux' && 'only Linux has a file that is always full'
@@ -97,7 +103,9 @@ test('concurrent versions are shown with the command that replaces them', async 
   assert.match(out, /\{"\$bigint":"2"\}/)
   const context = /halley put 'it'\\''s' --value … --context (\S+)$/.exec(out)?.[1]
   assert(context !== undefined)
-  assert.ok((await captured('inspect', "it's", ...at)).out.includes(`--value … --context ${context}\n`))
+  assert.ok(
+    (await captured('inspect', "it's", ...at)).out.includes(`--value … --context ${context}\n`)
+  )
   await captured('put', "it's", '--value', '3', '--context', context, ...at)
   assert.match((await captured('get', "it's", ...at)).out, /^3\n {2}version/)
 })
@@ -107,8 +115,9 @@ test('a node accepts the host names of --http-host, and no others', async (t) =>
   const { port } = new URL(node.http)
   const healthOf = (host: string) =>
     new Promise((resolve, reject) => {
-      const asking = request({ port, host: '127.0.0.1', path: '/healthz', headers: { host } }, (response) =>
-        response.resume().on('end', () => resolve(response.statusCode))
+      const asking = request(
+        { port, host: '127.0.0.1', path: '/healthz', headers: { host } },
+        (response) => response.resume().on('end', () => resolve(response.statusCode))
       )
       asking.on('error', reject).end()
     })
@@ -127,7 +136,10 @@ test('a node enforces --object-cpu, and says when to try again', async (t) => {
   assert.equal(exit, 1)
   assert.match(err, /used their CPU, 1 ms a minute; try again in \d+ s \(BUDGET_EXCEEDED\)$/)
   const { out } = await captured('inspect', 'burner', ...at)
-  assert.match(out, /used there +\d,000 of 1,000 µs of CPU in the last minute; refused for another \d+ s\n/)
+  assert.match(
+    out,
+    /used there +\d,000 of 1,000 µs of CPU in the last minute; refused for another \d+ s\n/
+  )
 })
 
 test('a node stops cleanly when its incarnationline ends', async (t) => {
@@ -176,7 +188,11 @@ test('a node with tokens serves commands that give one, and reads them from its 
     /--token or HALLEY_TOKEN \(TOKEN_INVALID\)$/
   )
   for (const token of ['first', ' second\n', `@${tokens}`])
-    assert.equal((await captured('put', 'k', '--value', '1', ...at, '--token', token)).code, 0, token)
+    assert.equal(
+      (await captured('put', 'k', '--value', '1', ...at, '--token', token)).code,
+      0,
+      token
+    )
   assert.equal((await captured('get', 'k', ...at, '--token', 'first')).code, 0)
   assert.match((await captured('status', ...at, '--token', 'second')).err, /\(ADMIN_ONLY\)$/)
   assert.equal((await captured('status', '--node', httpAdmin, '--token', 'second')).code, 0)
@@ -184,7 +200,10 @@ test('a node with tokens serves commands that give one, and reads them from its 
     (await captured('repair', '--all', '--node', httpAdmin, '--token', 'first')).err,
     /RIGHT_MISSING/
   )
-  assert.match((await captured('get', 'k', ...at, '--token', `@${tokens}x`)).err, /\(FILE_UNREADABLE\)$/)
+  assert.match(
+    (await captured('get', 'k', ...at, '--token', `@${tokens}x`)).err,
+    /\(FILE_UNREADABLE\)$/
+  )
   await writeFile(tokens, '# none')
   assert.match(
     (await captured('get', 'k', ...at, '--token', `@${tokens}`)).err,

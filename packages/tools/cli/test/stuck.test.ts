@@ -50,7 +50,10 @@ test('a failing merge shows in the commands, with its key and its message only f
   const { stuck } = JSON.parse((await as('reader', 'inspect', 'cart-7', '--json')).out)
   assert.deepEqual(Object.keys(stuck[0]), ['kind', 'since', 'code', 'cause', 'remedy'])
   assert.match((await as('reader', 'logs', 'cart-7')).err, /RIGHT_MISSING/)
-  assert.equal((await as('operator', 'logs', 'cart-7')).out.match(/merge keeps failing/g)?.length, 1)
+  assert.equal(
+    (await as('operator', 'logs', 'cart-7')).out.match(/merge keeps failing/g)?.length,
+    1
+  )
 
   const health = await as('operator', 'health', '--check')
   assert.equal(health.code, 0)
@@ -58,7 +61,11 @@ test('a failing merge shows in the commands, with its key and its message only f
   assert.equal(health.out.match(/keeps failing/g)?.length, 1)
   for (const command of ['health', 'status']) {
     const { out } = await as('reader', command, '--json')
-    assert.deepEqual([out.includes('merge-failing'), out.includes('cart-7')], [true, false], command)
+    assert.deepEqual(
+      [out.includes('merge-failing'), out.includes('cart-7')],
+      [true, false],
+      command
+    )
   }
 
   await node.deploy('cart-7', { code: cart('') })

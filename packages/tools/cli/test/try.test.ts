@@ -67,7 +67,10 @@ test('every event runs its handler', async (t) => {
 
 test('onMerge gets the siblings as from a node, with names and times, in order', async (t) => {
   const file = join(temporaryFolder(t), 'merging.aso.js')
-  await writeFile(file, 'export default { a: 1, b: 1, onMerge (siblings) { return { ...this, siblings } } }')
+  await writeFile(
+    file,
+    'export default { a: 1, b: 1, onMerge (siblings) { return { ...this, siblings } } }'
+  )
   const { out } = await captured(
     'try',
     file,
@@ -130,7 +133,10 @@ test('TypeScript runs as it is, and errors have the lines of the file', async (t
   const { out } = await captured('try', file, '--json')
   assert.equal(JSON.parse(out).reply, 2)
   await writeFile(file, TYPED)
-  assert.match((await captured('try', file)).err, /typed\.aso\.ts:5:\d+: .*\(INSTRUCTIONS_EXCEEDED\)$/)
+  assert.match(
+    (await captured('try', file)).err,
+    /typed\.aso\.ts:5:\d+: .*\(INSTRUCTIONS_EXCEEDED\)$/
+  )
   await writeFile(file, `enum Colour { Red }\n${TYPED}`)
   const { err } = await captured('try', file, '--json')
   const { code, line, column } = JSON.parse(err).error
@@ -212,20 +218,37 @@ test('try names the limit that binds first, and takes the limits of a node', asy
     (await update({ size: 50_000 }, '--max-memory', '1000000')).out,
     /nearest +state, at 48 % of its limit/
   )
-  assert.match((await update({ rounds: 10_000 })).out, /nearest +instructions, at \d\d % of its limit/)
+  assert.match(
+    (await update({ rounds: 10_000 })).out,
+    /nearest +instructions, at \d\d % of its limit/
+  )
   assert.match((await update({ rounds: 100_000 })).err, /INSTRUCTIONS_EXCEEDED/)
   assert.match(
     (await update({ rounds: 100_000 }, '--max-instructions', '2000000')).out,
     / of 2,000,000 instructions/
   )
   assert.match((await update({ size: 200_000 }, '--max-memory', '1000000')).err, /STATE_TOO_LARGE/)
-  const raised = await update({ size: 200_000 }, '--max-memory', '1000000', '--max-state', '300000', '--json')
-  assert.deepEqual(JSON.parse(raised.out).shares[0], { limit: 'state', used: 200_011, allowed: 300_000 })
+  const raised = await update(
+    { size: 200_000 },
+    '--max-memory',
+    '1000000',
+    '--max-state',
+    '300000',
+    '--json'
+  )
+  assert.deepEqual(JSON.parse(raised.out).shares[0], {
+    limit: 'state',
+    used: 200_011,
+    allowed: 300_000
+  })
 })
 
 test('--user is the caller.user of the handler', async (t) => {
   const file = join(temporaryFolder(t), 'owned.aso.js')
-  await writeFile(file, 'export default { onPut({ user }) { if (!user) return null; this.owner = user } }')
+  await writeFile(
+    file,
+    'export default { onPut({ user }) { if (!user) return null; this.owner = user } }'
+  )
   assert.match((await captured('try', file, '--event', 'put')).out, /decision +refuse/)
   assert.match(
     (await captured('try', file, '--event', 'put', '--user', 'ann')).out,
@@ -264,7 +287,9 @@ test('try converts, checks and merges crdt fields as a node does', async (t) => 
   )
   const tried = (...args: string[]) =>
     captured('try', file, '--state', '{"count": 10, "tags": ["a"]}', ...args)
-  const updated = JSON.parse((await tried('--event', 'update', '--incoming', '{"add": 1}', '--json')).out)
+  const updated = JSON.parse(
+    (await tried('--event', 'update', '--incoming', '{"add": 1}', '--json')).out
+  )
   assert.deepEqual(
     [updated.state, updated.actions, updated.handlers],
     [{ count: 11, tags: { $object: ['Set', ['a', 'new']] } }, [], ['onUpdate', 'onMerge', 'onGet']]
@@ -274,7 +299,10 @@ test('try converts, checks and merges crdt fields as a node does', async (t) => 
   const siblings = '[{"count": 11, "tags": []}, {"count": 13, "tags": ["a", "b"]}]'
   const merged = JSON.parse((await tried('--event', 'merge', '--siblings', siblings, '--json')).out)
   assert.deepEqual(merged.state, { count: 14, tags: { $object: ['Set', ['b']] } })
-  assert.match((await tried('--event', 'merge', '--siblings', siblings)).out, /keep: the event takes effect/)
+  assert.match(
+    (await tried('--event', 'merge', '--siblings', siblings)).out,
+    /keep: the event takes effect/
+  )
 })
 
 test('try reports the conflicts that a node would keep', async (t) => {
@@ -293,7 +321,15 @@ test('try reports the conflicts that a node would keep', async (t) => {
 test('try renames crdt fields, and refuses one that needs a type', async (t) => {
   const file = join(temporaryFolder(t), 'stars.aso.js')
   await writeFile(file, "export default { stars: crdt.renamed('likes', crdt.counter()) }")
-  const { out } = await captured('try', file, '--event', 'upgrade', '--previous', '{"likes": 3}', '--json')
+  const { out } = await captured(
+    'try',
+    file,
+    '--event',
+    'upgrade',
+    '--previous',
+    '{"likes": 3}',
+    '--json'
+  )
   assert.deepEqual(JSON.parse(out).state, { stars: 3 })
   await writeFile(file, 'export default { votes: crdt.map(0) }')
   assert.match((await captured('try', file)).err, /votes\.get\(…\) is a number without a crdt type/)

@@ -31,7 +31,8 @@ export default class Account {
 const ZEROING = account('this.balance = 0')
 /** Keeps the traffic from taking a whole core. */
 const PACE_MS = 20
-const keysOf = (name: string, count: number) => Array.from({ length: count }, (_, at) => `${name}/${at}`)
+const keysOf = (name: string, count: number) =>
+  Array.from({ length: count }, (_, at) => `${name}/${at}`)
 
 async function bank(t: TestContext, files: Record<string, string>, keys: readonly string[]) {
   const folder = temporaryFolder(t)
@@ -39,8 +40,16 @@ async function bank(t: TestContext, files: Record<string, string>, keys: readonl
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
   t.after(() => gateway.stop().then(() => node.stop()))
   const attempt = (...words: string[]) =>
-    captured(words[0] as string, '--saves', join(folder, 'saves'), '--node', gateway.url, ...words.slice(1))
-  const swept = () => until(async () => (await node.classes.list()).every(({ state }) => state === 'current'))
+    captured(
+      words[0] as string,
+      '--saves',
+      join(folder, 'saves'),
+      '--node',
+      gateway.url,
+      ...words.slice(1)
+    )
+  const swept = () =>
+    until(async () => (await node.classes.list()).every(({ state }) => state === 'current'))
   const halley = async (...words: string[]): Promise<string> => {
     const { code, out, err } = await attempt(...words)
     assert.equal(code, 0, err)
@@ -48,7 +57,8 @@ async function bank(t: TestContext, files: Record<string, string>, keys: readonl
     return `${out}\n${err}`
   }
   const deploy = (changed: Record<string, string>, ...flags: string[]) => {
-    for (const [name, text] of Object.entries(changed)) writeFileSync(join(folder, `${name}.ts`), text)
+    for (const [name, text] of Object.entries(changed))
+      writeFileSync(join(folder, `${name}.ts`), text)
     return halley('deploy', folder, ...flags)
   }
   const call = async (key: string, method: string, ...args: (string | number)[]) =>
@@ -71,8 +81,13 @@ async function bank(t: TestContext, files: Record<string, string>, keys: readonl
 
 test('the sum stays the same, although money moves during the deploy and the undo', async (t) => {
   const keys = keysOf('account', 6)
-  const { halley, deploy, call, balances, holdMessages } = await bank(t, { account: account() }, keys)
-  const transfer = (at: number, amount: number) => call(keys[at]!, 'transfer', keys[(at + 1) % 6]!, amount)
+  const { halley, deploy, call, balances, holdMessages } = await bank(
+    t,
+    { account: account() },
+    keys
+  )
+  const transfer = (at: number, amount: number) =>
+    call(keys[at]!, 'transfer', keys[(at + 1) % 6]!, amount)
   const release = await holdMessages()
   for (const [at, amount] of [5, 13, 70].entries()) await transfer(at, amount)
   let isBusy = true
@@ -102,7 +117,11 @@ test('the sum stays the same, although money moves during the deploy and the und
 
 test('a message that waits at the save and still at the undo arrives once', async (t) => {
   const keys = keysOf('account', 2)
-  const { halley, deploy, call, balances, holdMessages } = await bank(t, { account: account() }, keys)
+  const { halley, deploy, call, balances, holdMessages } = await bank(
+    t,
+    { account: account() },
+    keys
+  )
   const release = await holdMessages()
   await call('account/0', 'transfer', 'account/1', 5)
   await deploy({ account: ZEROING })
@@ -143,7 +162,11 @@ test('a call during an undo waits for its end, and a deletion is kept too', asyn
 
 test('an undo overwrites no write that its operator has not been told of', async (t) => {
   const keys = keysOf('account', 1)
-  const { folder, node, url, attempt, deploy, call, balances } = await bank(t, { account: account('') }, keys)
+  const { folder, node, url, attempt, deploy, call, balances } = await bank(
+    t,
+    { account: account('') },
+    keys
+  )
   await deploy({ account: ZEROING })
   const undo = (...answers: (() => Promise<boolean>)[]) =>
     run(['undo', '--saves', join(folder, 'saves'), '--node', url], {
@@ -213,7 +236,9 @@ test('an import that is resumed after its pause has ended loses no message of a 
   await captured('export', file, '--node', source.url)
   const lines = readFileSync(file, 'utf8').trim().split('\n')
   const late = lines.find((line) => line.includes('"key":"account/late"')) as string
-  const due = lines.filter((line) => line !== late).map((line) => line.replace(/"due":\d+/, '"due":1'))
+  const due = lines
+    .filter((line) => line !== late)
+    .map((line) => line.replace(/"due":\d+/, '"due":1'))
   const { node, halley, call, balances } = await bank(t, { account: timed }, keys)
 
   // What an interrupted import leaves: the sender is there, and its timer has run.
@@ -222,7 +247,10 @@ test('an import that is resumed after its pause has ended loses no message of a 
   await until(async () => (await call('account/late', 'read')) === 1006)
   await until(async () => !(await node.ordered.inspect('account/0')).outbox?.size)
   writeFileSync(file, due.toSpliced(-1, 0, late).join('\n'))
-  assert.match(await halley('import', file, '--after', JSON.parse(due.at(-2)!).key), /timers have run/)
+  assert.match(
+    await halley('import', file, '--after', JSON.parse(due.at(-2)!).key),
+    /timers have run/
+  )
   await until(async () => (await call('account/0', 'read')) === 996)
   assert.deepEqual(await balances(), [996, 1006])
 })
@@ -234,7 +262,11 @@ test('transfers with another class', async (t) => {
     bank: account(),
     note: 'export default class { n = 0; earn() { this.n++ } }'
   }
-  const { folder, url, attempt, halley, deploy, call, balances, holdMessages } = await bank(t, files, keys)
+  const { folder, url, attempt, halley, deploy, call, balances, holdMessages } = await bank(
+    t,
+    files,
+    keys
+  )
 
   await t.test('are no obstacle unless one has taken place since the save', async () => {
     await call('bank/0', 'transfer', 'account/0', 0)
@@ -250,7 +282,10 @@ test('transfers with another class', async (t) => {
     await deploy({ account: ZEROING })
     await call('bank/0', 'transfer', 'account/0', 30)
     const before = await balances()
-    assert.match((await attempt('undo', '--yes')).err, /nothing was changed.* 1 of bank .*UNDO_UNSAFE/)
+    assert.match(
+      (await attempt('undo', '--yes')).err,
+      /nothing was changed.* 1 of bank .*UNDO_UNSAFE/
+    )
     assert.match(await halley('undo', '--dry-run'), /warning: a transfer may be lost/)
     const said: string[] = []
     await run(['undo', '--saves', join(folder, 'saves'), '--node', url], {
@@ -278,10 +313,9 @@ test('transfers with another class', async (t) => {
 
 test('the undo of a rollout', async (t) => {
   const keys = keysOf('account', 12)
-  const [inside, outside] = [true, false].map((is) => keys.filter((key) => isInShare(key, 40) === is)) as [
-    string[],
-    string[]
-  ]
+  const [inside, outside] = [true, false].map((is) =>
+    keys.filter((key) => isInShare(key, 40) === is)
+  ) as [string[], string[]]
   const quiet = (code: string) => code.replace(/^ {2}(?:static senders|transfer).*$/gm, '')
   const { node, url, attempt, halley, deploy, call, balances } = await bank(
     t,
@@ -295,12 +329,16 @@ test('the undo of a rollout', async (t) => {
     await deploy({ account: quiet(ZEROING) }, '--percent', '40')
     await earnAll()
     await node.classes.rollback('account')
-    assert.match(await halley('undo', '--yes'), new RegExp(`${outside.length} never had the new code`))
+    assert.match(
+      await halley('undo', '--yes'),
+      new RegExp(`${outside.length} never had the new code`)
+    )
     assert.deepEqual(await balances(), expected(1011))
   })
 
   await t.test('follows a pause, and keeps the instances that were created during it', async () => {
-    const rollout = async (verb: string) => (await captured('class', verb, 'account', '--node', url)).out
+    const rollout = async (verb: string) =>
+      (await captured('class', verb, 'account', '--node', url)).out
     await deploy({ account: quiet(ZEROING) }, '--percent', '40')
     assert.match(await rollout('pause'), /no further instance of account gets version/)
     assert.match(await rollout('resume'), /for 40 % of the instances/)
@@ -311,21 +349,26 @@ test('the undo of a rollout', async (t) => {
     assert.deepEqual([await balances(), await call(late, 'read')], [expected(1011), 1005])
   })
 
-  await t.test('leaves those alone that it has not reached, also when it is repeated', async (t) => {
-    await deploy({ account: quiet(account('if (this.balance > 1001) return null; this.balance = 0')) })
-    await earnAll()
-    const proxy = await startProxy(t, url)
-    const error = JSON.stringify({ error: { code: 'REFUSED', message: 'cut off' } })
-    let isRolledBack = false
-    proxy.handle = (path, response, pass) => {
-      if (isRolledBack && path !== '/v1/cuts') return void response.writeHead(403).end(error)
-      isRolledBack ||= path.endsWith('/rollback')
-      pass()
+  await t.test(
+    'leaves those alone that it has not reached, also when it is repeated',
+    async (t) => {
+      await deploy({
+        account: quiet(account('if (this.balance > 1001) return null; this.balance = 0'))
+      })
+      await earnAll()
+      const proxy = await startProxy(t, url)
+      const error = JSON.stringify({ error: { code: 'REFUSED', message: 'cut off' } })
+      let isRolledBack = false
+      proxy.handle = (path, response, pass) => {
+        if (isRolledBack && path !== '/v1/cuts') return void response.writeHead(403).end(error)
+        isRolledBack ||= path.endsWith('/rollback')
+        pass()
+      }
+      assert.match((await attempt('undo', '--yes', '--node', proxy.url)).err, /not finished/)
+      await halley('undo', '--yes')
+      assert.deepEqual(await balances(), expected(1021))
     }
-    assert.match((await attempt('undo', '--yes', '--node', proxy.url)).err, /not finished/)
-    await halley('undo', '--yes')
-    assert.deepEqual(await balances(), expected(1021))
-  })
+  )
 
   await t.test('stops if transfers may have crossed the edge of the share', async () => {
     await deploy({ account: account('') })
@@ -340,10 +383,15 @@ test('the undo of a rollout', async (t) => {
 
 test('an undo among other deploys', async (t) => {
   const keys = keysOf('account', 6)
-  const code = (onUpgrade: string) => account(onUpgrade).replace(/^ {2}(?:static senders|transfer).*$/gm, '')
+  const code = (onUpgrade: string) =>
+    account(onUpgrade).replace(/^ {2}(?:static senders|transfer).*$/gm, '')
   const [good, bad] = [code('this.balance += 1'), code('this.balance = 0')]
   const shop = (edition: number) => `export default class { read() { return ${edition} } }`
-  const { node, url, halley, deploy, call, balances } = await bank(t, { account: good, shop: shop(1) }, keys)
+  const { node, url, halley, deploy, call, balances } = await bank(
+    t,
+    { account: good, shop: shop(1) },
+    keys
+  )
   const whole = keys.map(() => 1001)
   const spoilt = keys.map((key) => (isInShare(key, 40) ? 0 : 1001))
   assert.deepEqual(new Set(spoilt), new Set([0, 1001]))
@@ -359,18 +407,25 @@ test('an undo among other deploys', async (t) => {
     assert.deepEqual(await balances(), spoilt)
   })
 
-  await t.test('takes back what a correction did to the instances of the paused version', async () => {
-    await deploy({ account: good })
-    const said = await halley('undo', '--yes')
-    assert.match(said, new RegExp(`; ${spoilt.filter(Boolean).length} never had the new code`))
-    assert.match(said, /had version 2 before this save, and keep what it did.*a further "halley undo"/)
-    await halley('undo', '--yes')
-    assert.deepEqual(await balances(), whole)
-  })
+  await t.test(
+    'takes back what a correction did to the instances of the paused version',
+    async () => {
+      await deploy({ account: good })
+      const said = await halley('undo', '--yes')
+      assert.match(said, new RegExp(`; ${spoilt.filter(Boolean).length} never had the new code`))
+      assert.match(
+        said,
+        /had version 2 before this save, and keep what it did.*a further "halley undo"/
+      )
+      await halley('undo', '--yes')
+      assert.deepEqual(await balances(), whole)
+    }
+  )
 
   await t.test('spares nothing that has had bad code since an earlier undo spared it', async () => {
     await deploy({ account: bad }, '--percent', '40')
-    const [, undo = ''] = /"halley undo (\S+)" takes this undo/.exec(await halley('undo', '--yes')) ?? []
+    const [, undo = ''] =
+      /"halley undo (\S+)" takes this undo/.exec(await halley('undo', '--yes')) ?? []
     const [, first = ''] = /(\S+-deploy) /.exec(await halley('undo', '--list')) ?? []
     await deploy({ account: bad }, '--no-save')
     await node.classes.rollback('account')
@@ -384,7 +439,10 @@ test('an undo among other deploys', async (t) => {
     assert.doesNotMatch(await halley('undo', '--dry-run'), /note:/)
     await deploy({ account: code('this.balance = 2'), shop: shop(2) }, '--no-save')
     const said = await halley('undo', '--yes')
-    assert.match(said, /the latest deploy of shop .* stays; "halley class rollback shop" takes it back/)
+    assert.match(
+      said,
+      /the latest deploy of shop .* stays; "halley class rollback shop" takes it back/
+    )
     assert.match(said, /account was deployed again later .* taken back too/)
     assert.deepEqual([await balances(), await call('shop/a', 'read')], [whole, 2])
     await captured('class', 'rollback', 'shop', '--node', url)
@@ -417,19 +475,22 @@ test('a restore into a running cluster', async (t) => {
   await captured('export', during, '--node', url)
   const RISK = /a transfer may be lost.* 1 of sale .*halley undo.*into an empty cluster/
 
-  await t.test('warns of a newer run, and the undo that it advises mends the transfer', async () => {
-    for (const words of [
-      ['restore', before],
-      ['import', before, 'account/0', '--json']
-    ]) {
-      const said = await halley(...words)
-      assert.match(said, RISK)
-      assert.equal(/not imported stay, including 1 of sale/.test(said), words[0] === 'restore')
-      assert.deepEqual(await balances(), [1001, 1001])
-      await halley('undo', '--yes')
-      assert.deepEqual(await balances(), [971, 1001])
+  await t.test(
+    'warns of a newer run, and the undo that it advises mends the transfer',
+    async () => {
+      for (const words of [
+        ['restore', before],
+        ['import', before, 'account/0', '--json']
+      ]) {
+        const said = await halley(...words)
+        assert.match(said, RISK)
+        assert.equal(/not imported stay, including 1 of sale/.test(said), words[0] === 'restore')
+        assert.deepEqual(await balances(), [1001, 1001])
+        await halley('undo', '--yes')
+        assert.deepEqual(await balances(), [971, 1001])
+      }
     }
-  })
+  )
 
   await t.test(
     'warns for a pipe too',
@@ -437,7 +498,10 @@ test('a restore into a running cluster', async (t) => {
     async () => {
       const pipe = join(folder, 'pipe')
       execFileSync('mkfifo', [pipe])
-      const [said] = await Promise.all([halley('import', pipe), writeFile(pipe, readFileSync(before))])
+      const [said] = await Promise.all([
+        halley('import', pipe),
+        writeFile(pipe, readFileSync(before))
+      ])
       assert.match(said, RISK)
       await halley('undo', '--yes')
     }
@@ -526,7 +590,11 @@ test('code that goes back without the state shortens no list in silence', async 
     'bid',
     'onUpgrade(old: any) { this.bid = old.price ?? this.bid; delete (this as any).price }'
   )
-  const { folder, node, url, halley, deploy, call } = await bank(t, { lot: lot('price') }, keysOf('lot', 12))
+  const { folder, node, url, halley, deploy, call } = await bank(
+    t,
+    { lot: lot('price') },
+    keysOf('lot', 12)
+  )
   const status = () => captured('class', 'status', 'lot', '--wait', '--node', url)
   const list = async () => (await node.classes.callQuery('lot', 'list')).value
   const file = join(folder, 'all.jsonl')
@@ -546,11 +614,16 @@ test('code that goes back without the state shortens no list in silence', async 
   }
 
   await call('lot/new', 'earn', 1)
-  assert.match(await halley('restore', file), /may misread their state: 1 of lot .*--class lot deletes/)
+  assert.match(
+    await halley('restore', file),
+    /may misread their state: 1 of lot .*--class lot deletes/
+  )
   await halley('restore', file, '--class', 'lot', '--yes')
   assert.equal(await list(), 12)
 
-  await deploy({ lot: lot('bid', 'onUpgrade(old: any) { if (old.price) throw new Error("too old") }') })
+  await deploy({
+    lot: lot('bid', 'onUpgrade(old: any) { if (old.price) throw new Error("too old") }')
+  })
   assert.match(await halley('import', file), MISFIT)
   await deploy({ lot: renamed })
   assert.equal(await list(), 12)
@@ -563,7 +636,8 @@ test('the advice about code and pages that stay or go back can be followed', asy
     { account: good, bank: good },
     keys
   )
-  const advised = (text: string, pattern: RegExp) => (pattern.exec(text)?.[1] ?? assert.fail(text)).split(' ')
+  const advised = (text: string, pattern: RegExp) =>
+    (pattern.exec(text)?.[1] ?? assert.fail(text)).split(' ')
   const page = async () => (await node.releases.list()).at(-1)?.page?.hash
   const file = join(temporaryFolder(t), 'all.jsonl')
   await captured('export', file, '--node', url)

@@ -14,7 +14,10 @@ import { captured, running } from './captured.ts'
 import { startProxy } from './proxy.ts'
 
 /** The first version's onUpgrade is not idempotent, so a needless upgrade shows. */
-const wallet = (onUpgrade = 'this.balance *= 100', more = '') => `import { comet } from 'halley-dht/object'
+const wallet = (
+  onUpgrade = 'this.balance *= 100',
+  more = ''
+) => `import { comet } from 'halley-dht/object'
 export default class Wallet {
   balance = 0
   ${more}
@@ -55,16 +58,19 @@ async function project(t: TestContext) {
     assert.equal(code, 0, err)
     return out
   }
-  const swept = () => until(async () => (await node.classes.list()).every(({ state }) => state === 'current'))
+  const swept = () =>
+    until(async () => (await node.classes.list()).every(({ state }) => state === 'current'))
   const deploy = async (files: Record<string, string>, ...flags: string[]): Promise<string> => {
-    for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, `${name}.ts`), text)
+    for (const [name, text] of Object.entries(files))
+      writeFileSync(join(folder, `${name}.ts`), text)
     const out = await halley('deploy', folder, ...flags)
     await swept()
     return out
   }
   const call = async (path: string, method: string, ...args: (string | number)[]) =>
     (await node.classes.call(...(path.split('/') as [string, string]), method, args)).value
-  const ids = async () => (await node.classes.instances('wallet')).instances.map(({ id }) => id).sort()
+  const ids = async () =>
+    (await node.classes.instances('wallet')).instances.map(({ id }) => id).sort()
   return { folder, saves, node, url: gateway.url, attempt, halley, deploy, swept, call, ids }
 }
 
@@ -75,7 +81,10 @@ test('undo brings back code, state, rows and timers, and leaves other classes al
   await call('wallet/ann', 'fill', 900)
   await call('wallet/bob', 'add', 7)
   assert.doesNotMatch(await deploy({ note: note(2) }), /saved/)
-  const bad = { wallet: wallet(`${ZEROING}; comet.rows.delete('r1'); comet.clearTimer('t')`), note: note(3) }
+  const bad = {
+    wallet: wallet(`${ZEROING}; comet.rows.delete('r1'); comet.clearTimer('t')`),
+    note: note(3)
+  }
   assert.match(await deploy(bad), /saved 2 objects first/)
   await call('wallet/new', 'add', 1)
   await call('note/a', 'set', 'kept')
@@ -84,7 +93,10 @@ test('undo brings back code, state, rows and timers, and leaves other classes al
 
   await t.test('a refused deploy leaves no save', async () => {
     writeFileSync(join(folder, 'wallet.ts'), wallet('', 'static ordered = false'))
-    assert.match((await attempt('deploy', join(folder, 'wallet.ts'))).err, /cannot change their kind/)
+    assert.match(
+      (await attempt('deploy', join(folder, 'wallet.ts'))).err,
+      /cannot change their kind/
+    )
     assert.equal(readdirSync(saves).length, 1)
   })
 
@@ -95,7 +107,10 @@ test('undo brings back code, state, rows and timers, and leaves other classes al
       out,
       /wallet: .*version 2 back to the code of version 1; 2 instances get .*; 1 newer instance is deleted/
     )
-    assert.match(out, /note: .*its instances keep their state\nAll that was written to these since 20/)
+    assert.match(
+      out,
+      /note: .*its instances keep their state\nAll that was written to these since 20/
+    )
     await isUnchanged()
   })
 
@@ -113,7 +128,14 @@ test('undo brings back code, state, rows and timers, and leaves other classes al
       /: the disk of another has 10 bytes free.*DISK_FULL/
     )
     writeFileSync(join(folder, 'wallet.ts'), wallet('this.balance = 9'))
-    const blocked = await captured('deploy', folder, '--saves', join(folder, 'note.ts'), '--node', url)
+    const blocked = await captured(
+      'deploy',
+      folder,
+      '--saves',
+      join(folder, 'note.ts'),
+      '--node',
+      url
+    )
     assert.match(blocked.err, /nothing was changed.*--no-save.*FILE_UNWRITABLE/)
     const file = join(saves, readdirSync(saves)[0] as string, 'objects.jsonl')
     const whole = readFileSync(file)
@@ -128,12 +150,16 @@ test('undo brings back code, state, rows and timers, and leaves other classes al
   assert.deepEqual([await call('wallet/ann', 'read'), await call('wallet/bob', 'read')], [5, 7])
   assert.deepEqual(await ids(), ['ann', 'bob'])
   assert.equal((await node.ordered.rows('wallet/ann')).count, 900)
-  assert.equal((await node.ordered.exportOne('wallet/ann')).objects[0]?.versions[0]?.timers?.[0]?.name, 't')
+  assert.equal(
+    (await node.ordered.exportOne('wallet/ann')).objects[0]?.versions[0]?.timers?.[0]?.name,
+    't'
+  )
   assert.deepEqual(await call('note/a', 'read'), [2, 'kept'])
   assert.match((await attempt('undo', '--yes')).err, /SAVE_ABSENT/)
 
   await t.test('the undo can be undone', async () => {
-    const [, name = ''] = /"halley undo (\S+)" takes this undo back/.exec(undone) ?? assert.fail(undone)
+    const [, name = ''] =
+      /"halley undo (\S+)" takes this undo back/.exec(undone) ?? assert.fail(undone)
     assert.ok((await halley('undo', '--list')).includes(name))
     await halley('undo', name, '--yes')
     await isUnchanged()
@@ -155,7 +181,10 @@ test('undo gives a workflow its code back, and does not repeat its runs', async 
 
   await t.test('to ask for a run that has not started is no failure of the workflow', async () => {
     await assert.rejects(run('old').status(), { code: 'RUN_UNKNOWN' })
-    const [{ lines }, { failures }] = [await node.activity.logs('pay'), await node.activity.summary('pay')]
+    const [{ lines }, { failures }] = [
+      await node.activity.logs('pay'),
+      await node.activity.summary('pay')
+    ]
     assert.deepEqual([lines, failures], [[], []])
   })
 
@@ -221,11 +250,18 @@ test('restore does not run the onUpgrade again that has spoilt the instances', a
   await halley('export', file)
   const spoil = () => deploy({ wallet: wallet(ZEROING) }, '--no-save')
   const state = async () =>
-    swept().then(async () => [await call('wallet/ann', 'read'), await call('note/a', 'read'), await ids()])
+    swept().then(async () => [
+      await call('wallet/ann', 'read'),
+      await call('note/a', 'read'),
+      await ids()
+    ])
   await spoil()
   await call('wallet/new', 'add', 1)
   await call('note/a', 'set', 'new')
-  assert.match((await attempt('restore', backup, 'wallet/ann')).err, /nothing was changed.*--class wallet/)
+  assert.match(
+    (await attempt('restore', backup, 'wallet/ann')).err,
+    /nothing was changed.*--class wallet/
+  )
   assert.match(await halley('restore', backup), /wallet has got an onUpgrade since/)
   assert.deepEqual(await state(), [5, [1, 'old'], ['ann', 'new']])
   await halley('undo', '--yes')
@@ -235,7 +271,10 @@ test('restore does not run the onUpgrade again that has spoilt the instances', a
   await spoil()
   await halley('restore', backup, '--keep-code')
   assert.equal(await call('wallet/ann', 'read'), 0)
-  assert.match((await attempt('import', file)).err, /onUpgrade of wallet runs on the imported instances/)
+  assert.match(
+    (await attempt('import', file)).err,
+    /onUpgrade of wallet runs on the imported instances/
+  )
 })
 
 test('a node makes backups that restore, and warns while it cannot', {
@@ -243,8 +282,25 @@ test('a node makes backups that restore, and warns while it cannot', {
 }, async (t) => {
   const folder = temporaryFolder(t)
   const backups = join(folder, 'backups')
-  const flags = ['--n', '1', '--groups', '2', '--backup-every', '1s', '--backup-folder', backups, '--json']
-  const node = running(t, ['start', '--data', join(folder, 'data'), '--http', '127.0.0.1:0', ...flags])
+  const flags = [
+    '--n',
+    '1',
+    '--groups',
+    '2',
+    '--backup-every',
+    '1s',
+    '--backup-folder',
+    backups,
+    '--json'
+  ]
+  const node = running(t, [
+    'start',
+    '--data',
+    join(folder, 'data'),
+    '--http',
+    '127.0.0.1:0',
+    ...flags
+  ])
   const { http } = JSON.parse(await node.says('"started"'))
   const halley = async (...args: string[]) => (await captured(...args, '--node', http)).out
   await halley('set', 'colour', 'blue', '--ordered')
@@ -276,18 +332,24 @@ test('a node makes backups that restore, and warns while it cannot', {
 
 test('backups thin out, and leave no gap that is large for its age', async () => {
   const [HOUR, DAY] = [3_600_000, 86_400_000]
-  const thinning = fc.property(fc.integer({ min: HOUR / 2, max: 2 * DAY }), fc.nat(), (everyMs, start) => {
-    let times: number[] = []
-    let at = start
-    for (; at < start + 45 * DAY; at += everyMs) {
-      const gone = thinnedOut([...times, at], 30 * DAY)
-      times = [...times, at].filter((one) => !gone.includes(one))
+  const thinning = fc.property(
+    fc.integer({ min: HOUR / 2, max: 2 * DAY }),
+    fc.nat(),
+    (everyMs, start) => {
+      let times: number[] = []
+      let at = start
+      for (; at < start + 45 * DAY; at += everyMs) {
+        const gone = thinnedOut([...times, at], 30 * DAY)
+        times = [...times, at].filter((one) => !gone.includes(one))
+      }
+      const ages = times.map((one) => at - everyMs - one)
+      assert.equal(ages.at(-1), 0)
+      assert.ok(times.length <= 6 + 25 + 8 + 5 && ages[0]! <= 30 * DAY && ages[0]! > 20 * DAY)
+      for (const [index, age] of ages.slice(0, -1).entries())
+        assert.ok(
+          age - ages[index + 1]! <= everyMs + (age <= DAY ? HOUR : age <= 7 * DAY ? DAY : 7 * DAY)
+        )
     }
-    const ages = times.map((one) => at - everyMs - one)
-    assert.equal(ages.at(-1), 0)
-    assert.ok(times.length <= 6 + 25 + 8 + 5 && ages[0]! <= 30 * DAY && ages[0]! > 20 * DAY)
-    for (const [index, age] of ages.slice(0, -1).entries())
-      assert.ok(age - ages[index + 1]! <= everyMs + (age <= DAY ? HOUR : age <= 7 * DAY ? DAY : 7 * DAY))
-  })
+  )
   await fc.assert(thinning, { seed: 1, numRuns: 20 })
 })

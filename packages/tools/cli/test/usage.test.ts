@@ -84,7 +84,9 @@ const COMMANDS = [
   'get',
   'delete',
   'call',
-  ...['list', 'status', 'instances', 'pause', 'resume', 'rollback', 'remove'].map((name) => `class ${name}`),
+  ...['list', 'status', 'instances', 'pause', 'resume', 'rollback', 'remove'].map(
+    (name) => `class ${name}`
+  ),
   'inspect',
   'try',
   'lookup',

@@ -38,8 +38,16 @@ interface Board {
 }
 
 async function serve(t: TestContext, nodes: Nodes, name: string) {
-  const gateway = await startGateway(nodes.at(name), { host: '127.0.0.1', port: 0, onNotice: () => {} })
-  const client = createClient({ nodes: [gateway.url], timeoutMs: LIMIT_MS, user: await createUser() })
+  const gateway = await startGateway(nodes.at(name), {
+    host: '127.0.0.1',
+    port: 0,
+    onNotice: () => {}
+  })
+  const client = createClient({
+    nodes: [gateway.url],
+    timeoutMs: LIMIT_MS,
+    user: await createUser()
+  })
   const stop = async () => {
     client.close()
     await gateway.stop()
@@ -54,7 +62,8 @@ function watchOn(t: TestContext, url: string, protocols: string[], path: string)
   const socket = new WebSocket(`${url.replace('http', 'ws')}/v1/socket`, protocols)
   t.after(() => socket.close())
   const bodies: Record<string, unknown>[] = []
-  socket.onopen = () => socket.send(JSON.stringify({ id: 1, path, headers: { 'halley-patches': 'true' } }))
+  socket.onopen = () =>
+    socket.send(JSON.stringify({ id: 1, path, headers: { 'halley-patches': 'true' } }))
   let pieces = ''
   socket.onmessage = ({ data }) => {
     pieces += data.replace(/^[+=]/, '')
@@ -62,7 +71,8 @@ function watchOn(t: TestContext, url: string, protocols: string[], path: string)
     bodies.push(JSON.parse(pieces).body)
     pieces = ''
   }
-  return (index: number) => eventually(async () => bodies[index] ?? assert.fail(`no event ${index}`))
+  return (index: number) =>
+    eventually(async () => bodies[index] ?? assert.fail(`no event ${index}`))
 }
 
 test('dates, maps and sets outside a node', async (t) => {
@@ -90,9 +100,15 @@ test('dates, maps and sets outside a node', async (t) => {
   await t.test('clients that do not ask for the typed forms get plain JSON', async (t) => {
     const answerOf = async (response: Promise<Response>) =>
       ((await (await response).json()) as { value: unknown }).value
-    assert.deepEqual(await answerOf(fetch(`${url}/v1/classes/board/one/read`, { method: 'POST' })), plain)
+    assert.deepEqual(
+      await answerOf(fetch(`${url}/v1/classes/board/one/read`, { method: 'POST' })),
+      plain
+    )
     assert.deepEqual(await answerOf(fetch(`${url}/v1/objects/plain`)), plain)
-    assert.deepEqual((await watchOn(t, url, ['halley.pieces'], '/v1/classes/board/one/read')(0)).value, plain)
+    assert.deepEqual(
+      (await watchOn(t, url, ['halley.pieces'], '/v1/classes/board/one/read')(0)).value,
+      plain
+    )
   })
 
   await t.test('a change of one entry of a large Map is a small patch', async (t) => {
@@ -122,7 +138,10 @@ test('dates, maps and sets outside a node', async (t) => {
     )
     const { out } = await run('call', 'board', 'typed', 'read')
     assert.equal((await run('put', 'copy', '--value', out)).code, 0)
-    assert.deepEqual((await node.get('copy')).value, new Map([[new Date('2026-01-31'), new Set([1])]]))
+    assert.deepEqual(
+      (await node.get('copy')).value,
+      new Map([[new Date('2026-01-31'), new Set([1])]])
+    )
   })
 
   await t.test('an export keeps them', async (t) => {

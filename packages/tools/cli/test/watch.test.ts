@@ -32,7 +32,10 @@ test('watch prints each state, and continues where it was when the node is back'
   await program.complains('is lost; trying again')
   // The state that the command has, and another one.
   node.watching = showing(GOT, { ...GOT, context: 'ctx.9', value: 'again' })
-  const second = await startGateway(node, { host: '127.0.0.1', port: Number(new URL(first.url).port) })
+  const second = await startGateway(node, {
+    host: '127.0.0.1',
+    port: Number(new URL(first.url).port)
+  })
   t.after(() => second.stop())
   await program.says('again')
   assert.equal(program.lines.length, 3)
@@ -72,7 +75,10 @@ test('watch outlasts the errors of a proxy, and prints line separators as they a
   t.after(() => gateway.stop())
   const proxy = await startProxy(t, gateway.url)
   const cutOff = Buffer.from('id: 1\ndata: "é').subarray(0, -1)
-  const faults = [badGateway, (response: ServerResponse) => response.writeHead(200, STREAM).end(cutOff)]
+  const faults = [
+    badGateway,
+    (response: ServerResponse) => response.writeHead(200, STREAM).end(cutOff)
+  ]
   proxy.handle = (_path, response, pass) => (faults.shift() ?? pass)(response)
   const program = running(t, ['watch', 'k', '--json', '--node', proxy.url])
   const printed = once(program.child.stdout as Readable, 'data')

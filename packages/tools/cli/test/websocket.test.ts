@@ -80,10 +80,15 @@ test('nodes behind proxies form a ring, and find each other after a restart', {
 
   await Promise.all([a, b].map(({ program }) => program.stop()))
   const [again] = await Promise.all([member('a'), member('b')])
-  await until(async () => (await again.ask('get', 'greeting')).out.includes('hello'), 'a read of both nodes')
+  await until(
+    async () => (await again.ask('get', 'greeting')).out.includes('hello'),
+    'a read of both nodes'
+  )
 })
 
-test('a node says that it does not trust the certificate of a proxy', { skip: NO_OPENSSL }, async (t) => {
+test('a node says that it does not trust the certificate of a proxy', {
+  skip: NO_OPENSSL
+}, async (t) => {
   const address = `/ip4/127.0.0.1/tcp/${await proxyTo(t, await freePorts(1), certify(t))}/wss`
   const { program } = await start(t, join(temporaryFolder(t), 'data'), ['--bootstrap', address])
   await program.prints('bootstrap-failed')

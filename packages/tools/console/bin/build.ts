@@ -13,7 +13,13 @@ import { createRequire } from 'node:module'
 import { dirname, join, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
-import { type BuildOptions, type BuildResult, build, type OnLoadArgs, type PluginBuild } from 'esbuild'
+import {
+  type BuildOptions,
+  type BuildResult,
+  build,
+  type OnLoadArgs,
+  type PluginBuild
+} from 'esbuild'
 
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url))
 const SOURCES = join(ROOT, 'packages/tools/console/src')
@@ -130,7 +136,9 @@ async function readExamples() {
   const folder = join(ROOT, 'examples')
   const examples = []
   for (const name of await readdir(folder)) {
-    const file = (await readdir(join(folder, name)).catch(() => [])).find((one) => one.endsWith('.aso.js'))
+    const file = (await readdir(join(folder, name)).catch(() => [])).find((one) =>
+      one.endsWith('.aso.js')
+    )
     if (file === undefined) continue
     const code = await readFile(join(folder, name, file), 'utf8')
     const [, about = ''] = (await readFile(join(folder, name, 'README.md'), 'utf8')).split(/\n\n/)

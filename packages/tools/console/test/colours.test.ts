@@ -6,10 +6,9 @@ import { test } from 'node:test'
 const STYLE = readFileSync(new URL('../src/page/style.css', import.meta.url), 'utf8')
 
 const PAIRS = [
-  ...['text', 'quiet', 'accent', 'bad', 'code-keyword', 'code-string', 'code-number'].map((text) => [
-    text,
-    'card'
-  ]),
+  ...['text', 'quiet', 'accent', 'bad', 'code-keyword', 'code-string', 'code-number'].map(
+    (text) => [text, 'card']
+  ),
   ...['text', 'quiet', 'accent', 'bad'].map((text) => [text, 'back']),
   ['text', 'soft'],
   ['text', 'hover'],
@@ -34,8 +33,13 @@ function luminance(hex: string): number {
 
 test('texts have enough contrast', () => {
   const [light = '', dark = ''] = STYLE.split('@media (prefers-color-scheme: dark)')
-  for (const [scheme, style] of Object.entries({ light, dark: dark.slice(0, dark.indexOf('\n}\n')) })) {
-    const colours = new Map([...style.matchAll(/--([\w-]+): (#\w{6});/g)].map(([, name, hex]) => [name, hex]))
+  for (const [scheme, style] of Object.entries({
+    light,
+    dark: dark.slice(0, dark.indexOf('\n}\n'))
+  })) {
+    const colours = new Map(
+      [...style.matchAll(/--([\w-]+): (#\w{6});/g)].map(([, name, hex]) => [name, hex])
+    )
     for (const [text, behind] of PAIRS) {
       const [a, b] = [text, behind].map((name) => luminance(colours.get(name as string) ?? '')) as [
         number,

@@ -24,7 +24,10 @@ const SEATS_METHODS = `
 
 const EVIL = '<img src=x onerror=alert(1)><script>alert(2)</script>\u202e'
 
-test('the console of a tracker shows its swarms', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {
+test('the console of a tracker shows its swarms', {
+  skip: NO_BROWSER,
+  timeout: 500_000
+}, async (t) => {
   const words = ['--data', temporaryFolder(t), '--http', '127.0.0.1:0', '--tracker', '127.0.0.1:0']
   const { http, bittorrent } = await startNode(t, '--n', '1', '--r', '1', '--w', '1', ...words)
   const page = await openConsole(t, http, '')
@@ -38,7 +41,10 @@ test('the console of a tracker shows its swarms', { skip: NO_BROWSER, timeout: 5
     )
   await page.getByRole('row', { name: 'Leechers 2' }).waitFor()
   await page.getByRole('row', { name: `${'62'.repeat(20)} 0 2 0` }).waitFor()
-  assert.deepEqual(await page.locator('tbody code').allInnerTexts(), ['62'.repeat(20), '61'.repeat(20)])
+  assert.deepEqual(await page.locator('tbody code').allInnerTexts(), [
+    '62'.repeat(20),
+    '61'.repeat(20)
+  ])
   await page.getByRole('row', { name: 'http 3' }).waitFor()
   await page.getByRole('group', { name: 'Announcements' }).getByText('IPv4').click()
   await page.locator('.chart .u-legend', { hasText: 'IPv4' }).waitFor({ timeout: 120_000 })
@@ -66,14 +72,20 @@ test('the console of a tracker shows its swarms', { skip: NO_BROWSER, timeout: 5
   await page.getByText('an info-hash has 40 hex digits').waitFor()
 })
 
-test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {
+test('the console shows, changes and tries objects', {
+  skip: NO_BROWSER,
+  timeout: 500_000
+}, async (t) => {
   const [node = '', other = ''] = await startNodes(t, 3)
   const page = await openConsole(t, node)
   const button = (name: string | RegExp) => page.getByRole('button', { name, exact: true })
 
   await t.test('an empty store says how to begin', async () => {
     await page.getByText('No objects yet.').waitFor()
-    assert.match(await page.locator('.empty pre').innerText(), /^npx halley set colour blue --node http/)
+    assert.match(
+      await page.locator('.empty pre').innerText(),
+      /^npx halley set colour blue --node http/
+    )
   })
 
   await t.test('what users write stays text', async () => {
@@ -86,7 +98,10 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     const shown = page.locator('article pre.value')
     await shown.waitFor()
     const text = await shown.innerText()
-    assert.deepEqual(JSON.parse(text.replace('18446744073709551616n', '0')), { [EVIL]: EVIL, big: 0 })
+    assert.deepEqual(JSON.parse(text.replace('18446744073709551616n', '0')), {
+      [EVIL]: EVIL,
+      big: 0
+    })
     assert.ok(!text.includes('\u202e'))
     assert.equal(await page.locator('main img').count(), 0)
     await send(node, 'DELETE', `/v1/objects/${encodeURIComponent(EVIL)}`)
@@ -114,7 +129,9 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await page.getByLabel('Value, as JSON').fill('["apples", "pears", "plums"]')
     await page.getByRole('dialog').getByRole('button', { name: 'Merge' }).click()
     await page.getByText('2 concurrent versions').waitFor({ state: 'detached' })
-    const { value } = (await (await send(other, 'GET', '/v1/objects/cart')).json()) as { value: unknown }
+    const { value } = (await (await send(other, 'GET', '/v1/objects/cart')).json()) as {
+      value: unknown
+    }
     assert.deepEqual(value, ['apples', 'pears', 'plums'])
   })
 
@@ -226,7 +243,9 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
       await shoot(page, 'play')
       await button('Heal the network').click()
       await node('n1').getByRole('button', { name: 'Get' }).click()
-      assert.deepEqual(JSON.parse(await page.locator('.log code').innerText()), { words: ['served'] })
+      assert.deepEqual(JSON.parse(await page.locator('.log code').innerText()), {
+        words: ['served']
+      })
     }
   )
 
@@ -285,7 +304,10 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
   })
 
   await t.test('keys are grouped by prefix, and a large value folds', async () => {
-    const rows = Array.from({ length: 20_000 }, (_, id) => ({ id, name: `row ${id}`.padEnd(30, '.') }))
+    const rows = Array.from({ length: 20_000 }, (_, id) => ({
+      id,
+      name: `row ${id}`.padEnd(30, '.')
+    }))
     await send(node, 'PUT', '/v1/objects/user:ann', { rows, note: 'long '.repeat(10_000) })
     await send(node, 'PUT', '/v1/objects/user:bo', 1)
     await page.goto(`${node}/console#objects`)
@@ -319,7 +341,11 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     }
     await deploy('')
     for (let at = 1; at <= 8; at++) {
-      const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '[1, "Bo"]' }
+      const post = {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: '[1, "Bo"]'
+      }
       await fetch(`${other}/v1/classes/seats/concert-${at}/book`, post)
     }
     await page.getByRole('link', { name: /^seats\s*class/ }).click()
@@ -337,7 +363,9 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await shoot(page, 'instance')
     const instance = page.url()
     await page.goto(`${node}/console#objects.class/seats`)
-    const failure = page.getByRole('row', { name: /^1 seat 12 is taken .* in book, at seats\.ts:3/ })
+    const failure = page.getByRole('row', {
+      name: /^1 seat 12 is taken .* in book, at seats\.ts:3/
+    })
     await page.getByRole('row', { name: /^book 10 1 / }).waitFor()
     await shoot(page, 'failures')
     await failure.getByRole('link').click()
@@ -354,10 +382,15 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await button('Roll back…').click()
     await button('Roll back').click()
     await page.getByText('Version 3 is on 9 of 9 instances.').waitFor()
-    assert.ok(await page.getByLabel('Show only outdated instances').isChecked(), 'a rollout keeps the choice')
+    assert.ok(
+      await page.getByLabel('Show only outdated instances').isChecked(),
+      'a rollout keeps the choice'
+    )
 
     await deploy('count() { return Object.keys(this.taken).length }', '?percent=50')
-    await page.getByText(/^Version 4 is on \d of 9 instances. The rollout covers 50 % of them/).waitFor()
+    await page
+      .getByText(/^Version 4 is on \d of 9 instances. The rollout covers 50 % of them/)
+      .waitFor()
   })
 
   await t.test('a failed message, and an answer that waits, are shown', async () => {
@@ -369,7 +402,9 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     assert.ok((await fetch(`${node}/v1/ordered/sender`, put)).ok)
     await page.goto(`${node}/console#objects.ordered/sender`)
     await page.getByText('Outbox: 1 waiting').waitFor()
-    await page.locator('.card p', { hasText: /onAnswer of the message hello to .*not yet/ }).waitFor()
+    await page
+      .locator('.card p', { hasText: /onAnswer of the message hello to .*not yet/ })
+      .waitFor()
     await page.getByText('Failed messages and webhooks').waitFor()
     // The editor surrounds the control character in the code with images of its own.
     assert.equal(await page.locator('main img:not(.cm-widgetBuffer)').count(), 0)
@@ -449,7 +484,10 @@ test('with tokens, the console shows what the token allows', {
   await page.getByRole('button', { name: 'Forget the token' }).click()
   await enter('visitor')
   await page.getByText('The code loads without errors.').waitFor()
-  assert.deepEqual(await page.getByRole('navigation').getByRole('link').allInnerTexts(), ['Code', 'Play'])
+  assert.deepEqual(await page.getByRole('navigation').getByRole('link').allInnerTexts(), [
+    'Code',
+    'Play'
+  ])
   await page.getByRole('button', { name: 'Forget the token' }).click()
   await enter('operator')
   await page.getByText('No objects yet.').waitFor()
@@ -537,7 +575,9 @@ test('the console and `halley inspect` show who has joined [release]', {
   timeout: 500_000
 }, async (t) => {
   const [node = ''] = await startNodes(t, 1, '--n', '1', '--r', '1', '--w', '1')
-  const body = await readObject(new URL('../../../interfaces/client/test/rooms/board.ts', import.meta.url))
+  const body = await readObject(
+    new URL('../../../interfaces/client/test/rooms/board.ts', import.meta.url)
+  )
   await fetch(`${node}/v1/classes/board`, {
     method: 'PUT',
     headers: { 'content-type': 'text/javascript' },
@@ -588,13 +628,16 @@ test('the console queries the indexes of a class [release]', {
   const endOf = (hours: number) => new Date(start + hours * 3_600_000).toISOString()
   for (let at = 1; at <= 22; at++)
     await call(`lot-${at}/offer?user=sam`, at === 2 ? EVIL : `Vase ${at}`, 1, endOf(at))
-  for (const [at, user] of ['ann', 'anton', '12'].entries()) await call(`lot-${at + 1}/bid?user=${user}`, 5)
+  for (const [at, user] of ['ann', 'anton', '12'].entries())
+    await call(`lot-${at + 1}/bid?user=${user}`, 5)
   const page = await openConsole(t, node)
   await page.goto(`${node}/console#objects.class/lot`)
   const button = (name: string) => page.getByRole('button', { name, exact: true })
   const instances = page.getByRole('table', { name: 'Entries' }).getByRole('rowheader')
   const shows = (...lots: number[]) =>
-    until(async () => String(await instances.allInnerTexts()) === String(lots.map((at) => `lot-${at}`)))
+    until(
+      async () => String(await instances.allInnerTexts()) === String(lots.map((at) => `lot-${at}`))
+    )
   const ask = async (field: string, text: string) => {
     await page.getByLabel(field).fill(text)
     await button('Query').click()
@@ -631,7 +674,8 @@ test('on an open network, the console marks what its node cannot see, and shows 
     }`)
   const headers = { 'content-type': 'text/javascript' }
   await until(
-    async () => (await fetch(`${node}/v1/classes/player`, { method: 'PUT', body: code, headers })).ok
+    async () =>
+      (await fetch(`${node}/v1/classes/player`, { method: 'PUT', body: code, headers })).ok
   )
   let id = 0
   await until(async () => {

@@ -49,7 +49,10 @@ test('the console shows what ails a cluster', {
       .waitFor()
     assert.doesNotMatch(await health.innerText(), /may be stopped/)
     assert.equal(await page.getByRole('cell', { name: 'up', exact: true }).count(), 2)
-    assert.equal(await page.locator('.key-space text', { hasText: `${id.slice(-4)} (sick)` }).count(), 1)
+    assert.equal(
+      await page.locator('.key-space text', { hasText: `${id.slice(-4)} (sick)` }).count(),
+      1
+    )
     await shoot(page, 'sick')
     cluster.setDiskDelay('odd', 0)
     await until(async () => {
@@ -84,17 +87,20 @@ test('the console shows what ails a cluster', {
     await health.getByText('Do not stop a node now').waitFor()
   })
 
-  await t.test('a put to a stopped node gets advice for this page, and keeps its draft', async () => {
-    await page.getByRole('link', { name: 'Objects', exact: true }).click()
-    await page.getByRole('button', { name: 'Put' }).click()
-    const dialog = page.getByRole('dialog')
-    await dialog.getByLabel('Key', { exact: true }).fill('colour')
-    await dialog.getByLabel('Value, as JSON').fill('blue')
-    await cluster.kill('here')
-    await dialog.getByRole('button', { name: 'Put' }).click()
-    await dialog.getByRole('alert').getByText('use the console of another node').waitFor()
-    await page.locator('.out-of-date').waitFor()
-    assert.doesNotMatch(await page.locator('body').innerText(), /--node/)
-    assert.equal(await dialog.getByLabel('Value, as JSON').inputValue(), 'blue')
-  })
+  await t.test(
+    'a put to a stopped node gets advice for this page, and keeps its draft',
+    async () => {
+      await page.getByRole('link', { name: 'Objects', exact: true }).click()
+      await page.getByRole('button', { name: 'Put' }).click()
+      const dialog = page.getByRole('dialog')
+      await dialog.getByLabel('Key', { exact: true }).fill('colour')
+      await dialog.getByLabel('Value, as JSON').fill('blue')
+      await cluster.kill('here')
+      await dialog.getByRole('button', { name: 'Put' }).click()
+      await dialog.getByRole('alert').getByText('use the console of another node').waitFor()
+      await page.locator('.out-of-date').waitFor()
+      assert.doesNotMatch(await page.locator('body').innerText(), /--node/)
+      assert.equal(await dialog.getByLabel('Value, as JSON').inputValue(), 'blue')
+    }
+  )
 })

@@ -55,7 +55,10 @@ test('what needs more stack than a browser has is refused', async () => {
 
 test('the page finds the positions of nodes that the nodes find', () => {
   // As `nodePosition` of packages/dht/network has them.
-  const known = { '12D3KooWFU1BkucEiE2xLHFx46uhGgkCrpZiY5SSxfw9iK78u7sa': 0x91e27a, nodeA: 0xe91104 }
+  const known = {
+    '12D3KooWFU1BkucEiE2xLHFx46uhGgkCrpZiY5SSxfw9iK78u7sa': 0x91e27a,
+    nodeA: 0xe91104
+  }
   for (const [id, position] of Object.entries(known))
     assert.equal(Math.floor(nodePosition(id) * 2 ** 24), position)
   assert.equal(Math.floor(keyPosition('abc') * 256), 0xba)

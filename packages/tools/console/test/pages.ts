@@ -21,11 +21,17 @@ export function closePages(): Promise<unknown> {
 export async function startNode(t: TestContext, ...words: string[]) {
   // Hooks run in this order. A page that outlived its node would complain of its broken connection.
   t.after(closePages)
-  return JSON.parse(await running(t, ['start', '--json', '--workers', '1', ...words]).says('"started"'))
+  return JSON.parse(
+    await running(t, ['start', '--json', '--workers', '1', ...words]).says('"started"')
+  )
 }
 
 /** Starts nodes that know each other. @returns their HTTP addresses */
-export async function startNodes(t: TestContext, count: number, ...options: string[]): Promise<string[]> {
+export async function startNodes(
+  t: TestContext,
+  count: number,
+  ...options: string[]
+): Promise<string[]> {
   const folder = temporaryFolder(t)
   const urls: string[] = []
   let bootstrap: string[] = []
@@ -41,7 +47,8 @@ export async function startNodes(t: TestContext, count: number, ...options: stri
     if (at === 0) bootstrap = ['--bootstrap', addresses[0]]
     urls.push(http)
   }
-  const peersOf = async (url: string) => JSON.parse(await (await fetch(`${url}/v1/status`)).text()).peers
+  const peersOf = async (url: string) =>
+    JSON.parse(await (await fetch(`${url}/v1/status`)).text()).peers
   if (count > 1) for (const url of urls) await until(async () => (await peersOf(url)) === count - 1)
   return urls
 }

@@ -4,8 +4,18 @@ import { test } from 'node:test'
 import { problemsOf } from '../src/page/problems.ts'
 
 const EVE = '12D3KooWeve'
-const HEALTH = { copies: { objects: 1, short: [0], unknown: 0 }, summary: '', beforeStop: [], warnings: [] }
-const common = { kind: 'of-a-later-version', level: 'warn', nodes: [EVE], remedy: 'Start it' } as const
+const HEALTH = {
+  copies: { objects: 1, short: [0], unknown: 0 },
+  summary: '',
+  beforeStop: [],
+  warnings: []
+}
+const common = {
+  kind: 'of-a-later-version',
+  level: 'warn',
+  nodes: [EVE],
+  remedy: 'Start it'
+} as const
 
 test('the worst problem is the headline, whatever its kind', () => {
   const problems = [

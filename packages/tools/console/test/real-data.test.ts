@@ -13,7 +13,9 @@ async function list(keys: readonly string[], prefix: string, pages = 1) {
   const read = async (after: string) => {
     requests++
     const rest = keys.filter((key) => key.startsWith(prefix) && key > after)
-    const page = rest.slice(0, 100).map((key) => ({ key, versions: 1, stateBytes: 1, writtenAt: 0 }))
+    const page = rest
+      .slice(0, 100)
+      .map((key) => ({ key, versions: 1, stateBytes: 1, writtenAt: 0 }))
     return { keys: page, unread: [], ...(rest.length > 100 && { next: rest[99]! }) }
   }
   const { entries, hasMore } = await listEntries(read, prefix, pages)
@@ -24,10 +26,18 @@ async function list(keys: readonly string[], prefix: string, pages = 1) {
   }
 }
 
-const many = (prefix: string, count: number) => Array.from({ length: count }, (_, at) => prefix + at)
+const many = (prefix: string, count: number) =>
+  Array.from({ length: count }, (_, at) => prefix + at)
 
 test('100,000 keys with one prefix take one request, and hide no others', async () => {
-  const keys = ['a', ...many('seats/', 100_000), 'seats0', 'user:ann:cart', 'user:ann:name', 'user:bo'].sort()
+  const keys = [
+    'a',
+    ...many('seats/', 100_000),
+    'seats0',
+    'user:ann:cart',
+    'user:ann:name',
+    'user:bo'
+  ].sort()
   assert.deepEqual(await list(keys, ''), {
     names: ['a 1', 'seats/ 99+', 'seats0 1', 'user: 3'],
     hasMore: false,
@@ -46,13 +56,17 @@ test('many large groups are listed a few at a time', async () => {
   assert.deepEqual([names.length, hasMore, requests], [10, true, 10])
 })
 
-const found = (...values: unknown[]) => differences(values, 50).map(({ path, values }) => [path, ...values])
+const found = (...values: unknown[]) =>
+  differences(values, 50).map(({ path, values }) => [path, ...values])
 
 test('differences name their place, and leave out what is shared', () => {
-  assert.deepEqual(found({ a: 1, 'b c': { d: [1, 2] } }, { 'b c': { d: [1, 3] }, a: 1, constructor: null }), [
-    ['["b c"].d[1]', 2, 3],
-    ['constructor', undefined, null]
-  ])
+  assert.deepEqual(
+    found({ a: 1, 'b c': { d: [1, 2] } }, { 'b c': { d: [1, 3] }, a: 1, constructor: null }),
+    [
+      ['["b c"].d[1]', 2, 3],
+      ['constructor', undefined, null]
+    ]
+  )
   assert.deepEqual(found(['a', 'b', 'c'], ['b', 'c', 'd'], ['b', 'c']), [
     ['[0]', 'a', undefined, undefined],
     ['[2]', undefined, 'd', undefined]
@@ -101,7 +115,10 @@ test('differences name the keys of maps and the elements of sets, and compare ot
 test('a state loses only its bookkeeping, even if the rest looks like a JSON form', () => {
   const shown = (state: object) => inline(dataOf(withoutBookkeeping(state)))
   const history = { '#halley:crdt': { $bytes: 'xNcB' } }
-  assert.equal(shown({ ...history, '#halley:migrations': {}, '#role': 'guest' }), '{"#role": "guest"}')
+  assert.equal(
+    shown({ ...history, '#halley:migrations': {}, '#role': 'guest' }),
+    '{"#role": "guest"}'
+  )
   assert.equal(shown({ ...history, $bytes: 'text' }), '{"$bytes": "text"}')
   assert.deepEqual(withoutBookkeeping({ ...history, count: 1 }), { count: 1 })
   assert.equal(withoutBookkeeping(null), null)

@@ -31,7 +31,14 @@ test('runs in a browser', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {
       for await (const { value } of run.watch()) if (value?.progress) show(value.state + ' ' + value.progress.asked)
     </script>`
   )
-  const words = ['--data', join(folder, 'data'), '--http', new URL(url).host, '--allow-origin', origin]
+  const words = [
+    '--data',
+    join(folder, 'data'),
+    '--http',
+    new URL(url).host,
+    '--allow-origin',
+    origin
+  ]
   const start = async () => {
     const program = running(t, [
       'start',
@@ -74,50 +81,54 @@ test('runs in a browser', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {
     await page.getByText('approved by ANN;').waitFor()
   })
 
-  await t.test('the console lists runs by state, and signals, resumes and cancels them', async () => {
-    const button = (name: string) => page.getByRole('button', { name, exact: true })
-    const act = async (verb: string, fields: Record<string, string> = {}) => {
-      await button(`${verb}…`).click()
-      for (const [label, text] of Object.entries(fields))
-        await page.getByLabel(label, { exact: true }).fill(text)
-      await button(`${verb} the run`).click()
+  await t.test(
+    'the console lists runs by state, and signals, resumes and cancels them',
+    async () => {
+      const button = (name: string) => page.getByRole('button', { name, exact: true })
+      const act = async (verb: string, fields: Record<string, string> = {}) => {
+        await button(`${verb}…`).click()
+        for (const [label, text] of Object.entries(fields))
+          await page.getByLabel(label, { exact: true }).fill(text)
+        await button(`${verb} the run`).click()
+      }
+      const shows = (state: string) => page.locator('h2 .badge').getByText(state).waitFor()
+      for (const id of ['invoice-7', EVIL]) await runOf(id).start(120)
+      await until(async () => (await runOf('invoice-7').status()).progress !== undefined)
+      await page.goto(`${url}/console#objects.class/approve`)
+      await button('1 completed').click()
+      await page.getByRole('link', { name: 'page', exact: true }).waitFor()
+      await button('2 waiting').click()
+      await page.getByRole('link', { name: 'invoice-7', exact: true }).waitFor()
+      if (SCREENSHOTS !== undefined)
+        await page.screenshot({ path: join(tmpdir(), 'console-runs.png') })
+      await page.getByRole('link', { name: 'invoice-7', exact: true }).click()
+      await page.getByRole('row', { name: /3 receive answer pending ends in 3 days/ }).waitFor()
+
+      await act('Signal', { Value: '{"name": "bob"}' })
+      await shows('failed')
+      await page.getByText(/toUpperCase.*at approve\.ts:9/).waitFor()
+      await deploy({ first: "'other'" })
+      await act('Resume')
+      await page.getByRole('alert').getByText('REPLAY_DIFFERS').waitFor()
+      await button('Close').click()
+      await deploy({ by: 'answer.by ?? answer.name' })
+      await act('Resume')
+      await shows('completed')
+      await page.getByRole('row', { name: /4 call ledger\/invoice-7 add 2 done/ }).waitFor()
+      if (SCREENSHOTS !== undefined)
+        await page.screenshot({ path: join(SCREENSHOTS, 'console-run.png'), fullPage: true })
+
+      await page.locator('.lead a').click()
+      await page.getByRole('link', { name: EVIL, exact: true }).click()
+      await button('Cancel…').click()
+      await page.getByLabel('Reason', { exact: true }).fill(EVIL)
+      await page.getByLabel('End the run immediately').check()
+      await button('Cancel the run').click()
+      await shows('cancelled')
+      await page.getByText('CLEANUP_ABANDONED').waitFor()
+      await page.getByText(`the run was cancelled: ${EVIL}`).first().waitFor()
     }
-    const shows = (state: string) => page.locator('h2 .badge').getByText(state).waitFor()
-    for (const id of ['invoice-7', EVIL]) await runOf(id).start(120)
-    await until(async () => (await runOf('invoice-7').status()).progress !== undefined)
-    await page.goto(`${url}/console#objects.class/approve`)
-    await button('1 completed').click()
-    await page.getByRole('link', { name: 'page', exact: true }).waitFor()
-    await button('2 waiting').click()
-    await page.getByRole('link', { name: 'invoice-7', exact: true }).waitFor()
-    if (SCREENSHOTS !== undefined) await page.screenshot({ path: join(tmpdir(), 'console-runs.png') })
-    await page.getByRole('link', { name: 'invoice-7', exact: true }).click()
-    await page.getByRole('row', { name: /3 receive answer pending ends in 3 days/ }).waitFor()
-
-    await act('Signal', { Value: '{"name": "bob"}' })
-    await shows('failed')
-    await page.getByText(/toUpperCase.*at approve\.ts:9/).waitFor()
-    await deploy({ first: "'other'" })
-    await act('Resume')
-    await page.getByRole('alert').getByText('REPLAY_DIFFERS').waitFor()
-    await button('Close').click()
-    await deploy({ by: 'answer.by ?? answer.name' })
-    await act('Resume')
-    await shows('completed')
-    await page.getByRole('row', { name: /4 call ledger\/invoice-7 add 2 done/ }).waitFor()
-    if (SCREENSHOTS !== undefined)
-      await page.screenshot({ path: join(SCREENSHOTS, 'console-run.png'), fullPage: true })
-
-    await page.locator('.lead a').click()
-    await page.getByRole('link', { name: EVIL, exact: true }).click()
-    await button('Cancel…').click()
-    await page.getByLabel('Reason', { exact: true }).fill(EVIL)
-    await page.getByLabel('End the run immediately').check()
-    await button('Cancel the run').click()
-    await shows('cancelled')
-    await page.getByText('CLEANUP_ABANDONED').waitFor()
-    await page.getByText(`the run was cancelled: ${EVIL}`).first().waitFor()
-  })
+  )
 
   await t.test('a page that a class serves has nothing of the console’s origin', async () => {
     const script = `const tried = async (act) => { try { await act(); return 'allowed' } catch { return 'refused' } }

@@ -33,7 +33,11 @@ test('the console serves its user', { skip: NO_BROWSER, timeout: 500_000 }, asyn
   }
   const post = async (method: string, path: string, body: object) => {
     const headers = { 'content-type': 'application/json' }
-    const answer = await fetch(`${node}/v1/${path}`, { method, headers, body: JSON.stringify(body) })
+    const answer = await fetch(`${node}/v1/${path}`, {
+      method,
+      headers,
+      body: JSON.stringify(body)
+    })
     assert.equal(answer.status, 200, await answer.text())
   }
   const stored = async (key: string) =>
@@ -48,7 +52,8 @@ test('the console serves its user', { skip: NO_BROWSER, timeout: 500_000 }, asyn
   }
   const hasFocus = (selector: string) => page.locator(`${selector}:focus`).waitFor()
   /** A hidden page does not poll, so whatever it shows next follows from the user's action. */
-  const stopPolling = () => page.evaluate("Object.defineProperty(document, 'hidden', { value: true }), 0")
+  const stopPolling = () =>
+    page.evaluate("Object.defineProperty(document, 'hidden', { value: true }), 0")
 
   await t.test('an internal object says so, and offers no change', async () => {
     await send(node, 'PUT', '/v1/objects/halley:tracker%2Fpolicy', { secret: 'x' })
@@ -113,34 +118,37 @@ test('the console serves its user', { skip: NO_BROWSER, timeout: 500_000 }, asyn
     await page.getByText('"here"').waitFor()
   })
 
-  await t.test('the page follows a put, an edit and a delete by keyboard, and keeps the focus', async () => {
-    await open('objects/note')
-    await page.getByRole('link', { name: /^cart/ }).waitFor()
-    await stopPolling()
-    const listed = page.locator('.keys a', { hasText: /^note/ })
-    await button('Create it').press('Enter')
-    await valueField.fill('[urgent] buy milk')
-    await inDialog('Put').press('Enter')
-    await dialog.getByRole('alert').getByText('put it in double quotes').waitFor()
-    await hasFocus('dialog [type=submit]')
-    await valueField.fill('"[urgent] buy milk"')
-    await inDialog('Put').press('Enter')
-    await listed.waitFor()
-    await button('Edit').waitFor()
-    await page.keyboard.press('Tab')
-    await hasFocus('button:text-is("Edit")')
+  await t.test(
+    'the page follows a put, an edit and a delete by keyboard, and keeps the focus',
+    async () => {
+      await open('objects/note')
+      await page.getByRole('link', { name: /^cart/ }).waitFor()
+      await stopPolling()
+      const listed = page.locator('.keys a', { hasText: /^note/ })
+      await button('Create it').press('Enter')
+      await valueField.fill('[urgent] buy milk')
+      await inDialog('Put').press('Enter')
+      await dialog.getByRole('alert').getByText('put it in double quotes').waitFor()
+      await hasFocus('dialog [type=submit]')
+      await valueField.fill('"[urgent] buy milk"')
+      await inDialog('Put').press('Enter')
+      await listed.waitFor()
+      await button('Edit').waitFor()
+      await page.keyboard.press('Tab')
+      await hasFocus('button:text-is("Edit")')
 
-    await page.keyboard.press('Enter')
-    await valueField.fill('done')
-    await inDialog('Put').press('Enter')
-    await page.locator('.changes ins', { hasText: 'done' }).waitFor()
-    await hasFocus('button:text-is("Edit")')
+      await page.keyboard.press('Enter')
+      await valueField.fill('done')
+      await inDialog('Put').press('Enter')
+      await page.locator('.changes ins', { hasText: 'done' }).waitFor()
+      await hasFocus('button:text-is("Edit")')
 
-    await button('Delete').press('Enter')
-    await inDialog('Delete').press('Enter')
-    await listed.waitFor({ state: 'detached' })
-    await hasFocus('.detail')
-  })
+      await button('Delete').press('Enter')
+      await inDialog('Delete').press('Enter')
+      await listed.waitFor({ state: 'detached' })
+      await hasFocus('.detail')
+    }
+  )
 
   await t.test('a deleted or expired key has no copies', async () => {
     await post('PUT', 'objects/brief', { value: 1, ttl: '1s' })
@@ -199,7 +207,8 @@ test('the console serves its user', { skip: NO_BROWSER, timeout: 500_000 }, asyn
     await until(() => post('PUT', 'ordered/tickets', { code: TICKETS }).then(() => true))
     await open('objects.ordered/tickets')
     await button('Update').click()
-    const answer = (number: string) => dialog.getByRole('status').getByText(number, { exact: true }).waitFor()
+    const answer = (number: string) =>
+      dialog.getByRole('status').getByText(number, { exact: true }).waitFor()
     await inDialog('Update').click()
     await answer('1')
     // The second click of a double click, which arrives after the answer.
@@ -274,7 +283,10 @@ test('the console serves its user', { skip: NO_BROWSER, timeout: 500_000 }, asyn
     await post('PUT', 'objects/split', { code: TICKETS })
     const { objects } = JSON.parse(await (await fetch(`${node}/v1/export?key=split`)).text())
     const { key, ...version } = objects[0]
-    await post('POST', 'import', { key, versions: [5, 7].map((next) => ({ ...version, value: { next } })) })
+    await post('POST', 'import', {
+      key,
+      versions: [5, 7].map((next) => ({ ...version, value: { next } }))
+    })
     await open('code/split')
     await editor.getByText('onUpdate').waitFor()
     await typeCode(`${TICKETS} // changed`)
@@ -312,30 +324,37 @@ test('the console serves its user', { skip: NO_BROWSER, timeout: 500_000 }, asyn
     await page.getByText('All copies are identical.').waitFor()
   })
 
-  await t.test('a narrow Play shows a refusal at its node, and not the refused change', async () => {
-    await page.setViewportSize({ width: 360, height: 640 })
-    await page.getByLabel('Ordered').press('Space')
-    await page.getByText('served only where a majority').waitFor()
-    await hasFocus('[name=ordered]')
-    await button('Split the network').click()
-    await button('Heal the network').waitFor()
-    for (const name of ['n0', 'n1']) {
-      const card = page.getByRole('region', { name, exact: true })
-      await card.getByRole('button', { name: 'Put' }).click()
-      const refusal = card.getByRole('alert').filter({ hasText: /NO_MAJORITY.*Heal the network/s })
-      await eventually(async () => {
-        const { y, height } = (await refusal.boundingBox())!
-        assert.ok(y >= 0 && y + height <= 641)
-      })
-      assert.doesNotMatch(await page.locator('.world').innerText(), /apples|pears/)
+  await t.test(
+    'a narrow Play shows a refusal at its node, and not the refused change',
+    async () => {
+      await page.setViewportSize({ width: 360, height: 640 })
+      await page.getByLabel('Ordered').press('Space')
+      await page.getByText('served only where a majority').waitFor()
+      await hasFocus('[name=ordered]')
+      await button('Split the network').click()
+      await button('Heal the network').waitFor()
+      for (const name of ['n0', 'n1']) {
+        const card = page.getByRole('region', { name, exact: true })
+        await card.getByRole('button', { name: 'Put' }).click()
+        const refusal = card
+          .getByRole('alert')
+          .filter({ hasText: /NO_MAJORITY.*Heal the network/s })
+        await eventually(async () => {
+          const { y, height } = (await refusal.boundingBox())!
+          assert.ok(y >= 0 && y + height <= 641)
+        })
+        assert.doesNotMatch(await page.locator('.world').innerText(), /apples|pears/)
+      }
+      await shoot(page, 'refused')
+      await page.getByText('has logged a change that it cannot commit').waitFor()
+      await button('Heal the network').click()
+      await button('Let a minute pass').click()
+      await page
+        .getByText('has logged a change that it cannot commit')
+        .waitFor({ state: 'detached' })
+      await page.setViewportSize({ width: 1280, height: 800 })
     }
-    await shoot(page, 'refused')
-    await page.getByText('has logged a change that it cannot commit').waitFor()
-    await button('Heal the network').click()
-    await button('Let a minute pass').click()
-    await page.getByText('has logged a change that it cannot commit').waitFor({ state: 'detached' })
-    await page.setViewportSize({ width: 1280, height: 800 })
-  })
+  )
 
   await t.test('the axis of a rate has numbers', async () => {
     await page.addInitScript(`{
@@ -346,7 +365,10 @@ test('the console serves its user', { skip: NO_BROWSER, timeout: 500_000 }, asyn
       }
     }`)
     await open('figures')
-    const texts = await page.locator('.chart canvas[data-texts*="/s"]').first().getAttribute('data-texts')
+    const texts = await page
+      .locator('.chart canvas[data-texts*="/s"]')
+      .first()
+      .getAttribute('data-texts')
     const rates = (texts as string).split('|').filter((text) => text.includes('/s'))
     assert.ok(new Set(rates).size > 1)
     for (const rate of rates) assert.match(rate, /^[\d.,]+\/s$/)

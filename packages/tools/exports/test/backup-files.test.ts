@@ -10,7 +10,11 @@ import { createNode } from 'halley'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { until } from '../../../../test/support/wait.ts'
 import { backupFile, tagOf } from '../src/export/backup-files.ts'
-import { type BackupOptions, ScheduledBackups, thinnedOut } from '../src/export/scheduled-backups.ts'
+import {
+  type BackupOptions,
+  ScheduledBackups,
+  thinnedOut
+} from '../src/export/scheduled-backups.ts'
 
 const DAY = 86_400_000
 
@@ -40,10 +44,16 @@ async function cluster(t: TestContext) {
 test('a schedule counts and deletes only the backups of its cluster, with or without a tag', async (t) => {
   const [ours, theirs] = [await cluster(t), await cluster(t)]
   const folder = temporaryFolder(t)
-  const [ourFile, theirFile] = await Promise.all([ours.backUp(temporaryFolder(t)), theirs.backUp(folder)])
+  const [ourFile, theirFile] = await Promise.all([
+    ours.backUp(temporaryFolder(t)),
+    theirs.backUp(folder)
+  ])
   const [ourText, theirText] = [readFileSync(ourFile, 'utf8'), readFileSync(theirFile, 'utf8')]
   const plant = (days: number, text: string, tag?: string, where = folder): string => {
-    const file = backupFile(where, Date.now() - days * DAY, tag ?? '').replace(/-\.jsonl$/, '.jsonl')
+    const file = backupFile(where, Date.now() - days * DAY, tag ?? '').replace(
+      /-\.jsonl$/,
+      '.jsonl'
+    )
     writeFileSync(file, text)
     return basename(file)
   }
@@ -75,7 +85,10 @@ test('a schedule counts and deletes only the backups of its cluster, with or wit
 
 test('on the disk of the database, the backups that are closest to others make room, if that is enough', async (t) => {
   const { tag, backUp } = await cluster(t)
-  const text = readFileSync(await backUp(temporaryFolder(t)), 'utf8').replace('\n', '\n'.repeat(100_000))
+  const text = readFileSync(await backUp(temporaryFolder(t)), 'utf8').replace(
+    '\n',
+    '\n'.repeat(100_000)
+  )
   const [data, elsewhere] = [temporaryFolder(t), temporaryFolder(t)]
   let freeBytes = 0
   const { stat } = fs

@@ -5,7 +5,8 @@ import { isWorkflow } from '@halley/model'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { partnersOf, possibleLinks } from '../src/undo/partners.ts'
 
-const classWith = (members: string) => `const ANY = ['*']; export default class { take() {}; ${members} }`
+const classWith = (members: string) =>
+  `const ANY = ['*']; export default class { take() {}; ${members} }`
 const flowWith = (body: string) => `export default async function (name: string) { ${body} }`
 
 const SOURCES = {
@@ -39,7 +40,11 @@ test('partners are found by senders, sends and calls of workflows, and through e
     ['plain guessing querying', 'guessing plain']
   ] as const) {
     const deployed = all.filter(({ name }) => names.split(' ').includes(name))
-    assert.equal(partnersOf(names.split(' ', 1), possibleLinks(deployed)).join(' '), partners, names)
+    assert.equal(
+      partnersOf(names.split(' ', 1), possibleLinks(deployed)).join(' '),
+      partners,
+      names
+    )
   }
 })
 

@@ -12,7 +12,10 @@ import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { until } from '../../../../test/support/wait.ts'
 import { ScheduledBackups } from '../src/export/scheduled-backups.ts'
 
-const PAGE = readFileSync(new URL('../../../../docs/reference/performance.md', import.meta.url), 'utf8')
+const PAGE = readFileSync(
+  new URL('../../../../docs/reference/performance.md', import.meta.url),
+  'utf8'
+)
 
 /** The numbers in a row of the table. Each `#` in the pattern stands for one. */
 function figures(pattern: string): [number, ...number[]] {
@@ -22,7 +25,10 @@ function figures(pattern: string): [number, ...number[]] {
 }
 
 function assertPlanned(what: string, bytes: number, planned: number): void {
-  assert.ok(bytes <= planned && bytes > planned / 2, `${what}: ${bytes} bytes, and the table says ${planned}`)
+  assert.ok(
+    bytes <= planned && bytes > planned / 2,
+    `${what}: ${bytes} bytes, and the table says ${planned}`
+  )
 }
 
 const bytesIn = (folder: string): number =>
@@ -38,7 +44,14 @@ async function measure(
   let running: number
   {
     await using stack = new AsyncDisposableStack()
-    const node = await createNode({ data, n: 1, r: 1, w: 1, workers: 0, tuning: { orderedGroups: 1 } })
+    const node = await createNode({
+      data,
+      n: 1,
+      r: 1,
+      w: 1,
+      workers: 0,
+      tuning: { orderedGroups: 1 }
+    })
     stack.defer(() => node.stop())
     const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
     stack.defer(() => gateway.stop())
@@ -49,7 +62,9 @@ async function measure(
     running = bytesIn(data)
     const logged: string[] = []
     const schedule = { folder, everyMs: 1_000, keepMs: 60_000 }
-    const backups = new ScheduledBackups(schedule, node, gateway, ({ message }) => logged.push(message))
+    const backups = new ScheduledBackups(schedule, node, gateway, ({ message }) =>
+      logged.push(message)
+    )
     stack.defer(() => backups.stop())
     await until(() => logged.length > 0)
     assert.match(logged.join(), /written to/)
@@ -69,8 +84,11 @@ for (const [bytes, keys, kind] of [
   [30_000, 500, 'binary']
 ] as const) {
   test(`the table has the room for ${kind} values of ${bytes} bytes, and for their backups`, async (t) => {
-    const value = () => (kind === 'text' ? randomBytes(bytes / 2).toString('hex') : randomBytes(bytes))
-    const { copy, backup, working } = await measure(t, keys, (node, key) => node.put(key, { value: value() }))
+    const value = () =>
+      kind === 'text' ? randomBytes(bytes / 2).toString('hex') : randomBytes(bytes)
+    const { copy, backup, working } = await measure(t, keys, (node, key) =>
+      node.put(key, { value: value() })
+    )
     const [factor, small = 0, large = 0] = figures('| c · (# · b + #) bytes, or c · (b + #) if')
     assertPlanned('a copy', copy, Math.min(factor * bytes + small, bytes + large))
     const [line] = figures('| O · (b + #) bytes for each file, and a third more for binary')

@@ -12,5 +12,8 @@ test('a list that no command can have written is refused by its name', async (t)
   await save.note('spared', ['a'])
   assert.deepEqual([...(await save.noted('spared'))], ['a'])
   truncateSync(join(save.folder, 'spared.json'), 2 ** 29)
-  await assert.rejects(save.noted('spared'), { code: 'FILE_UNREADABLE', message: /spared.json is too large/ })
+  await assert.rejects(save.noted('spared'), {
+    code: 'FILE_UNREADABLE',
+    message: /spared.json is too large/
+  })
 })

@@ -41,9 +41,15 @@ export async function codeFilesOf(project: Project): Promise<string[]> {
 }
 
 /** The files to deploy, and the folders in which to look for more. */
-export async function placesOf({ folder, files }: Project): Promise<{ path: string; isFolder: boolean }[]> {
+export async function placesOf({
+  folder,
+  files
+}: Project): Promise<{ path: string; isFolder: boolean }[]> {
   if (files.length > 0) return files.map((path) => ({ path, isFolder: false }))
-  return (await settingsOf(folder)).deploy.map((path) => ({ path, isFolder: statSync(path).isDirectory() }))
+  return (await settingsOf(folder)).deploy.map((path) => ({
+    path,
+    isFolder: statSync(path).isDirectory()
+  }))
 }
 
 export interface Settings {

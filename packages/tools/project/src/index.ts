@@ -5,7 +5,14 @@ export const loadDevServer = () => import('./dev/serve.ts')
 /** Loaded on demand too, with the simulator. */
 export const loadSession = () => import('./trial/session.ts')
 
-export { apply, type Compiled, compileAll, type Deployed, isDeployed, plan } from './deploy/deploy.ts'
+export {
+  apply,
+  type Compiled,
+  compileAll,
+  type Deployed,
+  isDeployed,
+  plan
+} from './deploy/deploy.ts'
 export { dryRun, SAMPLE } from './deploy/dry-run.ts'
 export { buildPage } from './deploy/page.ts'
 export * from './deploy/release.ts'

@@ -54,7 +54,12 @@ export async function leftOutOf(folder: string, deployed: readonly string[]): Pr
  * @param isInPlace the deploy searches the file's folder
  * @param isLibrary another file imports more than its types
  */
-function reasonOf(file: string, text: string, isInPlace: boolean, isLibrary: boolean): string | undefined {
+function reasonOf(
+  file: string,
+  text: string,
+  isInPlace: boolean,
+  isLibrary: boolean
+): string | undefined {
   const [usesHalley, hasClass] = [USES_HALLEY.test(text), CLASS.exec(text)]
   const hasWorkflow = USES_COMET.test(text) && ASYNC_FUNCTION.test(text)
   if (OF_A_PAGE.test(text) || !(hasClass || hasWorkflow)) return undefined

@@ -16,13 +16,16 @@ const ODD_PATH = /(?:^|\/)[./]|[\\\p{Cc}]/u
 /** The base under which the page has the most of the files that its HTML names, such as `game/`. Empty for the root. */
 export function baseOf(html: string, has: HasFile): string {
   // SvelteKit's links are relative, and its start script names the base.
-  const [, named] = /__sveltekit_\w+\s*=\s*\{[^}]{0,200}\bassets:\s*"\/([\w~-][\w.~/-]*)"/.exec(html) ?? []
+  const [, named] =
+    /__sveltekit_\w+\s*=\s*\{[^}]{0,200}\bassets:\s*"\/([\w~-][\w.~/-]*)"/.exec(html) ?? []
   if (named !== undefined) return `${named}/`
   const found = linksIn(html).filter((path) => prefixOf(path, has) !== undefined)
   // The bundler writes the links to scripts and styles. Those to images are often written by hand, without the base.
   const voters = found.some(isCode) ? found.filter(isCode) : found
   const votes = Map.groupBy(voters, (path) => prefixOf(path, has) as string)
-  const [winner] = [...votes].sort(([a, forA], [b, forB]) => forB.length - forA.length || a.length - b.length)
+  const [winner] = [...votes].sort(
+    ([a, forA], [b, forB]) => forB.length - forA.length || a.length - b.length
+  )
   return winner?.[0] ?? ''
 }
 
@@ -30,7 +33,9 @@ export function baseOf(html: string, has: HasFile): string {
 function prefixOf(path: string, has: HasFile): string | undefined {
   const starts = [0, ...Array.from(path.matchAll(/\//g), ({ index }) => index + 1)]
   // A link to a bare folder or its index.html does not count, because the page's own index.html would match under any base.
-  const start = starts.find((at) => !/^(?:index\.html)?$/.test(path.slice(at)) && serves(path.slice(at), has))
+  const start = starts.find(
+    (at) => !/^(?:index\.html)?$/.test(path.slice(at)) && serves(path.slice(at), has)
+  )
   return start === undefined ? undefined : path.slice(0, start)
 }
 
@@ -40,7 +45,9 @@ function serves(path: string, has: HasFile): boolean {
 
 /** The scripts and styles that the HTML loads, and that the page lacks if it is served at `base`. If the page has a 404.html, links to pages count too. */
 export function missingLinks(html: string, base: string, has: HasFile): string[] {
-  const tags = has('404.html') ? /<(?:a|base|link|script)\b[^<>]*>/gi : /<(?:base|link|script)\b[^<>]*>/gi
+  const tags = has('404.html')
+    ? /<(?:a|base|link|script)\b[^<>]*>/gi
+    : /<(?:base|link|script)\b[^<>]*>/gi
   const uncommented = html.replace(/<!--.*?(?:-->|$)/gs, '')
   const links = linksIn(uncommented.match(tags)?.join('') ?? '', base)
   return links.filter(

@@ -62,7 +62,10 @@ test('the deploy names what will not work as its author expects', () => {
     return layOut(new Map(built), undefined, hashed).notes.join('\n')
   }
   const home = { 'index.html': '<a href="/docs/"><a href="/"><a href="#top">' }
-  assert.match(notesOf({ ...home, '404.html': '' }), /^index.html links to \/docs\/, which .*halley\.base"$/)
+  assert.match(
+    notesOf({ ...home, '404.html': '' }),
+    /^index.html links to \/docs\/, which .*halley\.base"$/
+  )
   assert.match(notesOf({ _redirects: '/old /new 301' }), /^_redirects has no effect/)
   const script = { 'assets/index-D8x_3kQa.js': '' }
   assert.match(notesOf(script), /index-D8x_3kQa\.js .*_headers/)

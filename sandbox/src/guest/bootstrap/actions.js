@@ -69,7 +69,11 @@ export const snapshot = (value, name, isOfCall) => {
   )
     return value
   return [
-    copyOut([value], apply(toWellFormed, apply(slice, name, [0, MAX_CHARACTERS]), []), isOfCall === true)
+    copyOut(
+      [value],
+      apply(toWellFormed, apply(slice, name, [0, MAX_CHARACTERS]), []),
+      isOfCall === true
+    )
   ]
 }
 

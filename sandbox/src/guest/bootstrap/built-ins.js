@@ -21,7 +21,13 @@ const NativeTypeError = TypeError
  * @type {<Target>(object: Target, name: PropertyKey, value: unknown, enumerable: boolean, writable: boolean) => Target}
  */
 export const define = (object, name, value, enumerable, writable) =>
-  defineProperty(object, name, { __proto__: null, value, enumerable, writable, configurable: writable })
+  defineProperty(object, name, {
+    __proto__: null,
+    value,
+    enumerable,
+    writable,
+    configurable: writable
+  })
 
 // Works around a bug: QuickJS's iterator helpers throw when they are closed, unless their source has a `return`. The iterators of arrays, maps and sets
 // have none.
@@ -35,7 +41,9 @@ for (const name of /** @type {const} */ (['drop', 'filter', 'flatMap', 'map', 't
         this.return?.()
         return { value: undefined, done: true }
       }
-      return apply(native, { next: apply(bindFunction, this.next, [this]), return: close }, [argument])
+      return apply(native, { next: apply(bindFunction, this.next, [this]), return: close }, [
+        argument
+      ])
     }
   }
   define(Iterator.prototype, name, helper, false, true)

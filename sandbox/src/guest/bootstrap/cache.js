@@ -31,7 +31,8 @@ export const uncounted = (work, isLoad) => {
 export const cacheMethods = {
   cached(name, load) {
     useCache('comet.cached()', name)
-    if (typeof load !== 'function') throw new Failure('comet.cached() needs a function that loads the value')
+    if (typeof load !== 'function')
+      throw new Failure('comet.cached() needs a function that loads the value')
     if (!(name in cache)) cache[name] = uncounted(load, true)
     return /** @type {ReturnType<typeof load>} */ (cache[name])
   },

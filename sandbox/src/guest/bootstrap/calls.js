@@ -78,7 +78,8 @@ export const callMethods = {
     return ask('get', key, nodes, undefined, payload)
   },
   put(other, data, nodes) {
-    if (data === undefined) throw new Failure('comet.put()' + (other === self ? NEEDS_NODES : ' needs data'))
+    if (data === undefined)
+      throw new Failure('comet.put()' + (other === self ? NEEDS_NODES : ' needs data'))
     // A put without a value stands for the object itself, under its own key.
     return ask('put', other, nodes, data === self && other === key ? undefined : data, undefined)
   },

@@ -17,12 +17,19 @@ export const describe = (thrown) => {
   if ((typeof thrown !== 'object' && typeof thrown !== 'function') || thrown === null) {
     return [
       '',
-      typeof thrown === 'symbol' ? 'a symbol was thrown' : apply(slice, NativeString(thrown), [0, MAX_TEXT]),
+      typeof thrown === 'symbol'
+        ? 'a symbol was thrown'
+        : apply(slice, NativeString(thrown), [0, MAX_TEXT]),
       '',
       ''
     ]
   }
-  return [read(thrown, 'name'), read(thrown, 'message'), read(thrown, 'stack'), read(thrown, 'code')]
+  return [
+    read(thrown, 'name'),
+    read(thrown, 'message'),
+    read(thrown, 'stack'),
+    read(thrown, 'code')
+  ]
 }
 
 export const stackAtTrap = () => [read(new NativeError(), 'stack')]

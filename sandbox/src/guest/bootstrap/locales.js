@@ -1,6 +1,15 @@
 // Guards the methods that depend on a locale, such as `toLocaleString`. Without `Intl`, the interpreter's own methods ignore their locales and options, and
 // give roughly English, in UTC. The guards refuse any other locale, so that no result is silently wrong.
-import { apply, define, Failure, getPrototypeOf, isArray, NativeString, ownKeys, slice } from './built-ins.js'
+import {
+  apply,
+  define,
+  Failure,
+  getPrototypeOf,
+  isArray,
+  NativeString,
+  ownKeys,
+  slice
+} from './built-ins.js'
 import { impure, loading, pure } from './event.js'
 
 /** @typedef {(name: string, locales: unknown, options?: { timeZone?: unknown }) => void} Check */
@@ -24,7 +33,10 @@ const checkLocale = (name, locales, options) => {
   const isPlain =
     names.length === 0 ||
     (names.length === 1 && /** @type {{ timeZone?: unknown }} */ (options).timeZone === 'UTC')
-  if (!isPlain || !(locale === undefined || locale === 'en' || locale === 'en-US' || locale === 'default'))
+  if (
+    !isPlain ||
+    !(locale === undefined || locale === 'en' || locale === 'en-US' || locale === 'default')
+  )
     throw new Failure(
       name +
         '() cannot follow a locale or options, because merges, validators and code that was stored as plain text have no Intl'

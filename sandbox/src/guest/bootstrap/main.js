@@ -31,7 +31,8 @@ import { examine } from './values.js'
 /** The event's output, apart from the state. A class's hidden record of its migrations is hidden again, after `wrap`. @param {unknown} reply */
 const collect = (reply) => {
   if (hasProgress) showProgress(false)
-  if (hidden !== undefined && (typeof reply === 'object' || answered !== undefined)) hideAgain(self, hidden)
+  if (hidden !== undefined && (typeof reply === 'object' || answered !== undefined))
+    hideAgain(self, hidden)
   const local = world.local === noLocal ? {} : world.local
   return reply === undefined && answered !== undefined
     ? [local, reply, actions, answered]

@@ -51,7 +51,9 @@ export let nodeIP
 // `Object.assign(this, changes)` must not let a caller's data replace the methods. So they are read-only, which makes the assignment of a field with the
 // same name fail, and `this` refuses `__proto__`.
 const READ_ONLY = { __proto__: null, writable: false }
-const setProto = /** @type {Function} */ (getOwnPropertyDescriptor(objectPrototype, '__proto__')?.set)
+const setProto = /** @type {Function} */ (
+  getOwnPropertyDescriptor(objectPrototype, '__proto__')?.set
+)
 const guarded = {
   /** @param {unknown} prototype */
   set ['__proto__'](prototype) {
@@ -59,7 +61,9 @@ const guarded = {
     apply(setProto, this, [prototype])
   }
 }
-tryToDefine(objectPrototype, '__proto__', { set: getOwnPropertyDescriptor(guarded, '__proto__')?.set })
+tryToDefine(objectPrototype, '__proto__', {
+  set: getOwnPropertyDescriptor(guarded, '__proto__')?.set
+})
 
 /** @param {Fields} prototype of a class */
 const protectMethods = (prototype) => {
@@ -88,7 +92,8 @@ const mayBeHandler = (name) => {
  */
 export const adopt = (namespace) => {
   const object = namespace.default
-  if (object === undefined) return [['the module has no default export; write: export default { … }']]
+  if (object === undefined)
+    return [['the module has no default export; write: export default { … }']]
   if (typeof object !== 'object' || object === null || isArray(object))
     return [['the default export must be a plain object']]
   const prototype = getPrototypeOf(object)
@@ -112,7 +117,9 @@ export const adopt = (namespace) => {
     }
     const property = getOwnPropertyDescriptor(object, name)
     if (property === undefined || !hasOwn(property, 'value'))
-      return [['the default export has an accessor, ' + name + '; only data and methods are allowed']]
+      return [
+        ['the default export has an accessor, ' + name + '; only data and methods are allowed']
+      ]
     const { value } = property
     if (typeof value !== 'function') define(data, name, value, true, true)
     else {
@@ -182,6 +189,7 @@ export const switchPrivates = (isHidden) => {
 export const forgetState = () => {
   const names = ownKeys(self)
   let isReusable = isExtensible(self)
-  for (let index = 0; index < names.length; index++) isReusable &&= deleteProperty(self, names[index])
+  for (let index = 0; index < names.length; index++)
+    isReusable &&= deleteProperty(self, names[index])
   bound = isReusable ? setPrototypeOf(self, null) : undefined
 }

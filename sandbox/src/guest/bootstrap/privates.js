@@ -34,7 +34,13 @@ const { keys: publicNames } = Object
 const { join } = Array.prototype
 const symbolOf = /** @type {(name: string) => symbol} */ (Symbol.for)
 
-const EMPTY = { __proto__: null, value: undefined, enumerable: false, writable: true, configurable: true }
+const EMPTY = {
+  __proto__: null,
+  value: undefined,
+  enumerable: false,
+  writable: true,
+  configurable: true
+}
 
 /** The private fields that the class declares. Undefined for code that does not use the symbols. @type {string[] | undefined} */
 let declared
@@ -80,7 +86,8 @@ export const hidePrivates = (state, mayHaveMarks) => {
   const others = mayHaveMarks === false ? undefined : markedNames(state)
   if (others === undefined) return
   for (let index = 0; index < others.length; index++) hideField(state, others[index])
-  for (let index = 0; index < hidden.length; index++) define(others, others.length, hidden[index], true, true)
+  for (let index = 0; index < hidden.length; index++)
+    define(others, others.length, hidden[index], true, true)
   hidden = others
 }
 
@@ -111,7 +118,8 @@ const refuseName = (name) => {
 export const withPrivates = (state, self, names) => {
   if (typeof state !== 'object' || state === null) return state
   const prototype = getPrototypeOf(state)
-  if (prototype !== objectPrototype && prototype !== null && prototype !== getPrototypeOf(self)) return state
+  if (prototype !== objectPrototype && prototype !== null && prototype !== getPrototypeOf(self))
+    return state
   const marked = names.length < MOST_HIDDEN ? markedNames(state) : undefined
   if (marked !== undefined && marked.length > 0) refuseName(marked[0])
   const stored = state === self && isExtensible(self) ? self : assign(create(null), state)

@@ -43,7 +43,13 @@ export const replyMethods = {
     /** @type {string[]} */
     const all = []
     /** @type {PropertyDescriptor} */
-    const item = { __proto__: null, value: '', enumerable: true, writable: true, configurable: true }
+    const item = {
+      __proto__: null,
+      value: '',
+      enumerable: true,
+      writable: true,
+      configurable: true
+    }
     for (let index = 0; index < length; index++) {
       item.value = length > MAX_CALLERS ? undefined : capabilities[index]
       if (typeof item.value !== 'string') throw new Failure(NEEDS_CAPABILITIES)

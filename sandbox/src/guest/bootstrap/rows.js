@@ -15,7 +15,8 @@ export const row = (operands) => {
         'comet.rows cannot copy this argument',
       'VALUE_INVALID'
     )
-  if (found.length > 1) throw new Failure(/** @type {string} */ (found[1]), /** @type {string} */ (found[0]))
+  if (found.length > 1)
+    throw new Failure(/** @type {string} */ (found[1]), /** @type {string} */ (found[0]))
   return /** @type {never} */ (found[0])
 }
 
@@ -41,7 +42,8 @@ export const rowsWithin = (base) =>
         return row(['count', base, range])
       },
       within(prefix) {
-        if (typeof prefix !== 'string') throw new Failure('comet.rows.within() needs a prefix, which is text')
+        if (typeof prefix !== 'string')
+          throw new Failure('comet.rows.within() needs a prefix, which is text')
         return rowsWithin(base + prefix)
       }
     })

@@ -12,7 +12,10 @@ export const messageMethods = {
       throw new Failure("comet.send() needs the key of the receiver, such as 'account/bob'")
     /** Awaiting the receiver, or printing it, must send nothing. @param {object} _ @param {string | symbol} method */
     const get = (_, method) =>
-      typeof method !== 'string' || method === 'then' || method === 'toJSON' || method in objectPrototype
+      typeof method !== 'string' ||
+      method === 'then' ||
+      method === 'toJSON' ||
+      method in objectPrototype
         ? undefined
         : (/** @type {unknown[]} */ ...given) => {
             /** @type {object[]} */
@@ -27,7 +30,10 @@ export const messageMethods = {
                 index,
                 {
                   __proto__: null,
-                  value: snapshot(given[index], 'the message ' + method + ': arguments[' + index + ']')
+                  value: snapshot(
+                    given[index],
+                    'the message ' + method + ': arguments[' + index + ']'
+                  )
                 },
                 true,
                 true
@@ -52,7 +58,14 @@ export const messageMethods = {
     }
     /** @param {unknown[]} args */
     const start = (...args) => run.startAs(caller === undefined ? undefined : caller.user, ...args)
-    return { start, signal: run.signal, cancel: run.cancel, result: waits, run: waits, status: waits }
+    return {
+      start,
+      signal: run.signal,
+      cancel: run.cancel,
+      result: waits,
+      run: waits,
+      status: waits
+    }
   }
 }
 
@@ -81,7 +94,10 @@ export const httpMethods = {
       type: 'request',
       options: snapshot({ url, method, headers, key, context }, 'the request'),
       // The body is copied in two pieces, because a whole one may be a few bytes too large for one copy.
-      body: body && [snapshot(body.slice(0, 1024), 'the body'), snapshot(body.slice(1024), 'the body')]
+      body: body && [
+        snapshot(body.slice(0, 1024), 'the body'),
+        snapshot(body.slice(1024), 'the body')
+      ]
     })
   },
   [Symbol.for('halley.abort')](context) {

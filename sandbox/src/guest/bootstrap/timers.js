@@ -62,7 +62,9 @@ export const timerMethods = {
       throw new Failure("comet.setTimer() runs a timer on: 'primary' or on: 'replica'")
     /** @param {unknown} value */
     const cut = (value) =>
-      typeof value === 'string' ? apply(toWellFormed, apply(slice, value, [0, MAX_CHARACTERS]), []) : value
+      typeof value === 'string'
+        ? apply(toWellFormed, apply(slice, value, [0, MAX_CHARACTERS]), [])
+        : value
     act({
       __proto__: null,
       type: 'setTimer',

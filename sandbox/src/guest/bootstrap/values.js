@@ -16,9 +16,35 @@ import {
 
 /** The prototypes of the built-in objects that are not values. */
 const nonValues = [
-  ...['WeakMap', 'WeakSet', 'WeakRef', 'RegExp', 'Promise', 'Error', 'Number', 'String', 'Boolean', 'BigInt'],
-  ...['Symbol', 'Iterator', 'ArrayBuffer', 'DataView', 'Int8Array', 'Uint8ClampedArray', 'Int16Array'],
-  ...['Uint16Array', 'Int32Array', 'Uint32Array', 'BigInt64Array', 'BigUint64Array', 'Float16Array'],
+  ...[
+    'WeakMap',
+    'WeakSet',
+    'WeakRef',
+    'RegExp',
+    'Promise',
+    'Error',
+    'Number',
+    'String',
+    'Boolean',
+    'BigInt'
+  ],
+  ...[
+    'Symbol',
+    'Iterator',
+    'ArrayBuffer',
+    'DataView',
+    'Int8Array',
+    'Uint8ClampedArray',
+    'Int16Array'
+  ],
+  ...[
+    'Uint16Array',
+    'Int32Array',
+    'Uint32Array',
+    'BigInt64Array',
+    'BigUint64Array',
+    'Float16Array'
+  ],
   ...['Float32Array', 'Float64Array']
 ].map((name) => Reflect.get(world, name)?.prototype)
 
@@ -29,7 +55,8 @@ const [forEachEntry, forEachMember] = [maps.forEach, sets.forEach]
 /** @param {object} value */
 const kind = (value) => {
   const prototype = getPrototypeOf(value)
-  const property = prototype === null ? undefined : getOwnPropertyDescriptor(prototype, 'constructor')
+  const property =
+    prototype === null ? undefined : getOwnPropertyDescriptor(prototype, 'constructor')
   const type = property === undefined ? undefined : property.value
   const name = typeof type === 'function' ? getOwnPropertyDescriptor(type, 'name') : undefined
   return name !== undefined && typeof name.value === 'string' && name.value !== ''
@@ -44,7 +71,8 @@ const isNonValue = (value) => {
     prototype !== null && prototype !== objectPrototype && depth < 64;
     depth++
   ) {
-    for (let index = 0; index < nonValues.length; index++) if (prototype === nonValues[index]) return true
+    for (let index = 0; index < nonValues.length; index++)
+      if (prototype === nonValues[index]) return true
     prototype = getPrototypeOf(prototype)
   }
   return false
@@ -69,7 +97,8 @@ const inspectItems = (collection, isMap, path, depth) => {
  * @type {(value: unknown, path: string, depth: number) => string}
  */
 export const inspect = (value, path, depth) => {
-  if (typeof value === 'function' || typeof value === 'symbol') return path + ' is a ' + typeof value
+  if (typeof value === 'function' || typeof value === 'symbol')
+    return path + ' is a ' + typeof value
   if (typeof value !== 'object' || value === null) return ''
   if (depth > 64)
     return apply(slice, path, [0, 80]) + '… is nested more than 64 levels deep, or contains itself'

@@ -12,7 +12,9 @@ const pathOfField = (path, name) => (path === '' ? name : `${path}.${name}`)
  */
 export const checkRenames = ({ of, fields = {} }, untyped, path = '') => {
   if (of?.formerNames !== undefined)
-    throw new TypeError(`the entries of ${path} have no name to change. Put crdt.renamed() around a field`)
+    throw new TypeError(
+      `the entries of ${path} have no name to change. Put crdt.renamed() around a field`
+    )
   if (of !== undefined) checkRenames(of, [], `${path}.get(…)`)
   /** @type {Map<string, string>} */
   const heirs = new Map()
@@ -20,9 +22,13 @@ export const checkRenames = ({ of, fields = {} }, untyped, path = '') => {
     const field = pathOfField(path, name)
     for (const former of fields[name].formerNames ?? []) {
       if (path === '' && isImplicit(fields[name]))
-        throw new TypeError(`${field} needs a type, as in crdt.renamed('${former}', crdt.latest(…))`)
+        throw new TypeError(
+          `${field} needs a type, as in crdt.renamed('${former}', crdt.latest(…))`
+        )
       if (Object.hasOwn(fields, former) || untyped.includes(former))
-        throw new TypeError(`${field} is renamed from ${former}, which is still declared. Remove ${former}`)
+        throw new TypeError(
+          `${field} is renamed from ${former}, which is still declared. Remove ${former}`
+        )
       if (heirs.has(former))
         throw new TypeError(
           `${heirs.get(former)} and ${field} are both renamed from ${former}. Keep one crdt.renamed(), and copy the value in onUpgrade`
@@ -35,11 +41,14 @@ export const checkRenames = ({ of, fields = {} }, untyped, path = '') => {
 
 /** What a value is and which type suits it, if it needs one. @param {unknown} value */
 const adviceFor = (value) => {
-  if (typeof value === 'number' || typeof value === 'bigint') return [`a ${typeof value}`, 'crdt.counter()']
+  if (typeof value === 'number' || typeof value === 'bigint')
+    return [`a ${typeof value}`, 'crdt.counter()']
   if (Array.isArray(value)) return ['an array', 'crdt.set() or crdt.map(…)']
   if (value instanceof Set) return ['a Set', 'crdt.set()']
   if (value instanceof Map) return ['a Map', 'crdt.map(…)']
-  return isPlain(value) ? ['a plain object', 'crdt.map(…) or a type for one of its fields'] : undefined
+  return isPlain(value)
+    ? ['a plain object', 'crdt.map(…) or a type for one of its fields']
+    : undefined
 }
 
 /**

@@ -74,7 +74,8 @@ const takeFields = (object) => {
 }
 
 /** @param {Fields} object */
-const dataNamesOf = (object) => Object.keys(object).filter((name) => typeof object[name] !== 'function')
+const dataNamesOf = (object) =>
+  Object.keys(object).filter((name) => typeof object[name] !== 'function')
 
 /** A class without an onMerge gets an empty one, which unlike a method is read-only (aso/src/guest/crdt.js). @param {Fields} object */
 const hasOwnMerge = (object) => {
@@ -88,7 +89,10 @@ onLoaded((object) => {
   if (Object.keys(fields).length === 0) return
   /** @type {FieldDeclaration} */
   const declaration = { type: 'record', fields }
-  checkRenames(declaration, /** @type {string[] | undefined} */ (object[FIELDS]) ?? dataNamesOf(object))
+  checkRenames(
+    declaration,
+    /** @type {string[] | undefined} */ (object[FIELDS]) ?? dataNamesOf(object)
+  )
   const missingType = missingTypeIn(declaration)
   reportTypes = () => report({ type: 'crdt', declaration, ...(missingType && { missingType }) })
   for (const name of [...CREATING, ...WRITING, 'onMerge']) {

@@ -44,7 +44,8 @@ export const isPlain = (value) =>
   typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
 
 /** @param {unknown} value */
-const isKey = (value) => value === null || ['string', 'number', 'bigint', 'boolean'].includes(typeof value)
+const isKey = (value) =>
+  value === null || ['string', 'number', 'bigint', 'boolean'].includes(typeof value)
 
 /** @param {unknown} value @returns {boolean} */
 const containsType = (value) => {
@@ -99,7 +100,9 @@ const extreme =
   (type) =>
   (/** @type {unknown} */ initial = null) => {
     if (initial !== null && !Number.isFinite(initial) && !(initial instanceof Date))
-      throw new TypeError(`crdt.${type}() begins with a finite number, a Date, or null for no value yet`)
+      throw new TypeError(
+        `crdt.${type}() begins with a finite number, a Date, or null for no value yet`
+      )
     return typed({ type, initial }, initial)
   }
 
@@ -114,13 +117,16 @@ export const crdtTypes = {
   min: extreme('min'),
   set(elements = /** @type {unknown[]} */ ([])) {
     if (!Array.isArray(elements) || !elements.every(isKey))
-      throw new TypeError('crdt.set() takes nothing, or an array of its first elements, such as strings')
+      throw new TypeError(
+        'crdt.set() takes nothing, or an array of its first elements, such as strings'
+      )
     const initial = new Set(elements)
     return typed({ type: 'set', initial: initial.size > 0 ? [...initial] : undefined }, initial)
   },
   /** @param {unknown} entry @param {unknown} [entries] */
   map(entry, entries) {
-    if (entries !== undefined) throw new TypeError('crdt.map() begins empty. Set its first entries in onPut')
+    if (entries !== undefined)
+      throw new TypeError('crdt.map() begins empty. Set its first entries in onPut')
     if (entry === undefined || typeof entry === 'function')
       throw new TypeError('crdt.map() needs the type of its values, as in crdt.map(crdt.counter())')
     return typed({ type: 'map', of: readPart(entry, true)[0] }, new Map())
@@ -132,7 +138,10 @@ export const crdtTypes = {
         "crdt.renamed() needs the field's old name and its type, as in crdt.renamed('likes', crdt.counter())"
       )
     const [inner, initial] = readPart(type, false)
-    const declaration = { ...inner, formerNames: [...new Set([name, ...(inner.formerNames ?? [])])] }
+    const declaration = {
+      ...inner,
+      formerNames: [...new Set([name, ...(inner.formerNames ?? [])])]
+    }
     if (implicit.has(inner)) implicit.add(declaration)
     return typed(declaration, initial, 'renamed')
   }

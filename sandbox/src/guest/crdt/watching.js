@@ -76,7 +76,8 @@ const hasParts = ({ type }) => type === 'set' || type === 'map' || type === 'rec
 
 /** @type {(part: unknown, declaration: FieldDeclaration, parent?: Watch, key?: unknown) => void} */
 const watch = (part, declaration, parent, key) => {
-  if (typeof part !== 'object' || part === null || !hasParts(declaration) || watches.has(part)) return
+  if (typeof part !== 'object' || part === null || !hasParts(declaration) || watches.has(part))
+    return
   const own = { parent, key, declaration, keys: undefined }
   watches.set(part, own)
   const { type, of, fields } = declaration
@@ -111,7 +112,8 @@ const untrap = () => {
 export const whileUnwatched = (task) => {
   const fields = untrap()
   const result = task()
-  for (let at = 0; at < fields.length; at++) trap(fields[at][0], fields[at][1], fields[at][2], fields[at][3])
+  for (let at = 0; at < fields.length; at++)
+    trap(fields[at][0], fields[at][1], fields[at][2], fields[at][3])
   return result
 }
 
@@ -130,7 +132,8 @@ export const refuseProperties = (state, declaration) => {
   watch(state, declaration)
   for (const [part, own] of watches) {
     if (!(part instanceof Map || part instanceof Set) || Object.keys(part).length === 0) continue
-    const [kind, remedy] = part instanceof Map ? ['Map', 'set(key, value)'] : ['Set', 'add(element)']
+    const [kind, remedy] =
+      part instanceof Map ? ['Map', 'set(key, value)'] : ['Set', 'add(element)']
     throw new TypeError(
       `a ${kind} in the field ${pathOf(own)[0]} was given a property, which would be lost. Use ${remedy}`
     )

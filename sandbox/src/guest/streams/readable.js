@@ -42,7 +42,10 @@ export class ReadableStream {
       if (done) controller.close()
       else controller.enqueue(await value)
     }
-    return new ReadableStream({ pull, cancel: (reason) => iterator.return?.(reason) }, { highWaterMark: 0 })
+    return new ReadableStream(
+      { pull, cancel: (reason) => iterator.return?.(reason) },
+      { highWaterMark: 0 }
+    )
   }
   /** @param {Source} [source] @param {Strategy} [strategy] */
   constructor(source, strategy) {
@@ -166,7 +169,10 @@ export class ReadableStream {
       }
       if (!preventClose) await writer.close()
     } catch (error) {
-      await Promise.allSettled([preventAbort || writer.abort(error), preventCancel || reader.cancel(error)])
+      await Promise.allSettled([
+        preventAbort || writer.abort(error),
+        preventCancel || reader.cancel(error)
+      ])
       throw error
     } finally {
       reader.releaseLock()

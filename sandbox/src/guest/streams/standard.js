@@ -3,7 +3,11 @@ import { share } from '../host.js'
 
 // The library keeps its state in public fields, with cycles. `JSON.stringify` should give `{}` for a stream, as in a browser.
 for (const { prototype } of [ReadableStream, WritableStream, TransformStream])
-  Object.defineProperty(prototype, 'toJSON', { value: () => ({}), writable: true, configurable: true })
+  Object.defineProperty(prototype, 'toJSON', {
+    value: () => ({}),
+    writable: true,
+    configurable: true
+  })
 
 // Node.js and the small streams take a string, which the library refuses.
 const { from } = ReadableStream

@@ -24,7 +24,9 @@ class TextDecoderStream extends TransformStream {
     // The decoder takes undefined for no bytes, and refuses null. Only revision 1 allows an undefined chunk.
     const missing = rules > 1 ? null : undefined
     super(
-      converting((chunk = missing, stream) => (stream ? decoder.decode(chunk, { stream }) : decoder.decode()))
+      converting((chunk = missing, stream) =>
+        stream ? decoder.decode(chunk, { stream }) : decoder.decode()
+      )
     )
     const { encoding, fatal, ignoreBOM } = decoder
     Object.assign(this, { encoding, fatal, ignoreBOM })

@@ -59,7 +59,9 @@ export class TransformStream {
       pull: () => wanted.resolve(),
       cancel
     }
-    this.readable = new ReadableStream(source, { highWaterMark: readableStrategy?.highWaterMark ?? 0 })
+    this.readable = new ReadableStream(source, {
+      highWaterMark: readableStrategy?.highWaterMark ?? 0
+    })
     this.writable = new WritableStream({
       start(given) {
         input = given
@@ -68,7 +70,9 @@ export class TransformStream {
       },
       async write(chunk) {
         await wanted.promise
-        await guarded(() => (own.transform ? own.transform(chunk, controller) : controller.enqueue(chunk)))
+        await guarded(() =>
+          own.transform ? own.transform(chunk, controller) : controller.enqueue(chunk)
+        )
       },
       async close() {
         await guarded(() => own.flush?.(controller))

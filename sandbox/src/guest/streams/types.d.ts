@@ -45,7 +45,8 @@ export interface Transformer {
   cancel?(reason: unknown): unknown
 }
 
-export interface TransformController extends Pick<SourceController, 'desiredSize' | 'enqueue' | 'error'> {
+export interface TransformController
+  extends Pick<SourceController, 'desiredSize' | 'enqueue' | 'error'> {
   terminate(): void
 }
 

@@ -35,7 +35,9 @@ export class WritableStream {
     const stream = this
     /** @type {(work: (value: unknown) => Promise<void>) => (value?: unknown) => Promise<void>} */
     const held = (work) => (value) =>
-      this.#writer === writer ? work(value) : Promise.reject(new TypeError('the writer was released'))
+      this.#writer === writer
+        ? work(value)
+        : Promise.reject(new TypeError('the writer was released'))
     const writer = {
       closed: this.#closed.promise,
       get ready() {

@@ -53,7 +53,8 @@ export const hashOf = ({ hash }) => nameOf(hash, HASHES)
 
 /** The bytes of a buffer or a view. They are copied, because a view would take its whole buffer to the host. @param {unknown} data */
 export const bytesOf = (data) => {
-  if (ArrayBuffer.isView(data)) return new Uint8Array(data.buffer, data.byteOffset, data.byteLength).slice()
+  if (ArrayBuffer.isView(data))
+    return new Uint8Array(data.buffer, data.byteOffset, data.byteLength).slice()
   if (data instanceof ArrayBuffer) return new Uint8Array(data).slice()
   throw new TypeError(
     'crypto.subtle needs an ArrayBuffer or a view of one; make bytes of text with TextEncoder'

@@ -14,4 +14,7 @@ const convert = (name, data) => {
 }
 
 /** @type {Record<string, (...data: unknown[]) => string>} */
-export default { atob: (...data) => convert('atob', data), btoa: (...data) => convert('btoa', data) }
+export default {
+  atob: (...data) => convert('atob', data),
+  btoa: (...data) => convert('btoa', data)
+}

@@ -17,7 +17,8 @@ const extract = (body) => {
     return [encode(`${body}`), 'application/x-www-form-urlencoded;charset=UTF-8']
   if (ArrayBuffer.isView(body) || body instanceof ArrayBuffer) return [joined([body])]
   if (body instanceof ReadableStream) {
-    if (body.locked || streams.isDisturbed(body)) throw new TypeError('the stream has been read already')
+    if (body.locked || streams.isDisturbed(body))
+      throw new TypeError('the stream has been read already')
     return [body]
   }
   return body[Symbol.asyncIterator]
@@ -41,7 +42,8 @@ export class Body {
     take = (body, isCopy) => {
       const content = body.#content
       const isStream = content instanceof ReadableStream
-      if (body.bodyUsed || (isStream && content.locked)) throw new TypeError('the body has been read already')
+      if (body.bodyUsed || (isStream && content.locked))
+        throw new TypeError('the body has been read already')
       if (!isCopy) body.#isUsed = content !== null
       if (!isCopy || !isStream)
         return isCopy && content ? /** @type {Uint8Array} */ (content).slice() : content
@@ -71,14 +73,18 @@ export class Body {
     return this.#content
   }
   get bodyUsed() {
-    return this.#isUsed || (this.#content instanceof ReadableStream && streams.isDisturbed(this.#content))
+    return (
+      this.#isUsed ||
+      (this.#content instanceof ReadableStream && streams.isDisturbed(this.#content))
+    )
   }
   async bytes() {
     const content = take(this, false)
     if (!(content instanceof ReadableStream)) return content ?? new Uint8Array()
     const [reader, chunks] = [content.getReader(), /** @type {Uint8Array[]} */ ([])]
     for (let read = await reader.read(); !read.done; read = await reader.read()) {
-      if (!(read.value instanceof Uint8Array)) throw new TypeError('the chunks of a body have to be bytes')
+      if (!(read.value instanceof Uint8Array))
+        throw new TypeError('the chunks of a body have to be bytes')
       chunks.push(read.value)
     }
     return joined(chunks)

@@ -6,7 +6,15 @@ import { DOMException, failure } from '../host.js'
 /** @typedef {Map<object, object>} Copies the copy of each object so far, so that shared parts and cycles stay so */
 
 /** @type {Record<string, (new (message: string) => Error) | null>} */
-const ERRORS = { __proto__: null, EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError }
+const ERRORS = {
+  __proto__: null,
+  EvalError,
+  RangeError,
+  ReferenceError,
+  SyntaxError,
+  TypeError,
+  URIError
+}
 
 /** @type {(what: string) => never} */
 const refuse = (what) => {
@@ -14,7 +22,8 @@ const refuse = (what) => {
 }
 
 /** Refuses a detached buffer, except under revision 1 of the rules. @param {ArrayBuffer} buffer */
-const attached = (buffer) => (DOMException && buffer.detached ? refuse('a detached ArrayBuffer') : buffer)
+const attached = (buffer) =>
+  DOMException && buffer.detached ? refuse('a detached ArrayBuffer') : buffer
 
 /**
  * A new object of the same kind. `clone` then adds its properties and items.
@@ -28,7 +37,9 @@ const shell = (value, copies) => {
   if (value instanceof Set) return new Set()
   if (value instanceof ArrayBuffer) return attached(value).slice(0)
   if (DOMException && value instanceof DOMException)
-    return Object.defineProperty(failure(value.name, value.message), 'stack', { value: value.stack })
+    return Object.defineProperty(failure(value.name, value.message), 'stack', {
+      value: value.stack
+    })
   if (value instanceof Error)
     return Object.defineProperty(new (ERRORS[value.name] ?? Error)(value.message), 'stack', {
       value: value.stack
@@ -39,14 +50,17 @@ const shell = (value, copies) => {
       value.byteOffset,
       /** @type {Uint8Array} */ (value).length ?? value.byteLength
     )
-  if ([Boolean, Number, String, BigInt].some((kind) => value instanceof kind)) return Object(value.valueOf())
+  if ([Boolean, Number, String, BigInt].some((kind) => value instanceof kind))
+    return Object(value.valueOf())
   return value[Symbol.toStringTag] === undefined ? {} : refuse('a ' + value[Symbol.toStringTag])
 }
 
 /** @param {unknown} value @param {Copies} copies @returns {unknown} */
 const clone = (value, copies) => {
   if (typeof value !== 'object')
-    return typeof value === 'function' || typeof value === 'symbol' ? refuse('a ' + typeof value) : value
+    return typeof value === 'function' || typeof value === 'symbol'
+      ? refuse('a ' + typeof value)
+      : value
   if (value === null) return value
   if (copies.has(value)) return copies.get(value)
   const isPlain = Object.getPrototypeOf(value) === Object.prototype

@@ -109,7 +109,10 @@ export default {
       if (!holds) print('Assertion failed' + (parts.length === 0 ? '' : ':'), ...parts)
     },
     count: (label = 'default') =>
-      print(/** @type {string} */ (label) + ':', counts.set(label, (counts.get(label) ?? 0) + 1).get(label)),
+      print(
+        /** @type {string} */ (label) + ':',
+        counts.set(label, (counts.get(label) ?? 0) + 1).get(label)
+      ),
     countReset: (label = 'default') => {
       counts.delete(label)
     },

@@ -19,7 +19,8 @@ export class TextEncoder {
 
 /** @param {unknown} input */
 const bytesOf = (input) => {
-  if (ArrayBuffer.isView(input)) return new Uint8Array(input.buffer, input.byteOffset, input.byteLength)
+  if (ArrayBuffer.isView(input))
+    return new Uint8Array(input.buffer, input.byteOffset, input.byteLength)
   if (input instanceof ArrayBuffer) return new Uint8Array(input)
   throw new TypeError('decode() needs an ArrayBuffer or a view of one')
 }
@@ -59,7 +60,13 @@ export class TextDecoder {
     const isStream = Boolean(options?.stream)
     const keepsBOM = this.#ignoreBOM || this.#hasBegun
     // The text and the number of bytes read, or null for invalid bytes.
-    const decoded = host('decode', bytes, /** @type {string} */ (this.#encoding), this.#fatal, isStream)
+    const decoded = host(
+      'decode',
+      bytes,
+      /** @type {string} */ (this.#encoding),
+      this.#fatal,
+      isStream
+    )
     this.#rest = decoded === null ? NONE : bytes.slice(decoded[1])
     this.#hasBegun = isStream && decoded !== null && (this.#hasBegun || decoded[0] !== '')
     if (decoded === null) throw new TypeError('the bytes are not valid ' + this.#encoding)

@@ -131,7 +131,11 @@ const abort = (signal, given, notice) => {
   /** @type {unknown[]} */
   const errors = []
   for (const one of all)
-    callListeners(one, Object.defineProperty(new Event('abort'), 'isTrusted', { value: followsDom }), errors)
+    callListeners(
+      one,
+      Object.defineProperty(new Event('abort'), 'isTrusted', { value: followsDom }),
+      errors
+    )
   report(errors)
   return signal
 }
@@ -152,7 +156,9 @@ export class AbortSignal extends EventTarget {
   /** @param {number} ms */
   static timeout(ms) {
     if (followsDom && !(+ms > -1 && +ms <= Number.MAX_SAFE_INTEGER))
-      throw new TypeError(`AbortSignal.timeout() needs a number of milliseconds from 0, and has got ${ms}`)
+      throw new TypeError(
+        `AbortSignal.timeout() needs a number of milliseconds from 0, and has got ${ms}`
+      )
     return new AbortSignal()
   }
   /** @param {Iterable<AbortSignal>} signals */
@@ -167,7 +173,8 @@ export class AbortSignal extends EventTarget {
     for (const signal of originals)
       if (followsDom && signal instanceof AbortSignal)
         dependents.set(signal, (dependents.get(signal) ?? new Set()).add(combined))
-      else signal.addEventListener('abort', () => abort(combined, signal.reason, notices.get(signal)))
+      else
+        signal.addEventListener('abort', () => abort(combined, signal.reason, notices.get(signal)))
     return combined
   }
   constructor() {
@@ -209,6 +216,10 @@ share({ events })
 
 const classes = { Event, CustomEvent, EventTarget, AbortSignal, AbortController }
 for (const [value, { prototype }] of followsDom ? Object.entries(classes) : [])
-  Object.defineProperty(prototype, Symbol.toStringTag, { value, writable: true, configurable: true })
+  Object.defineProperty(prototype, Symbol.toStringTag, {
+    value,
+    writable: true,
+    configurable: true
+  })
 
 export default classes

@@ -95,6 +95,9 @@ for (const [index, [constant]] of CODES.entries())
   for (const owner of [DOMException, prototype])
     Object.defineProperty(owner, constant, { value: index + 1, enumerable: true })
 
-share({ DOMException, failure: (name, message) => makeWritable(new DOMException(message, name), ATTRIBUTES) })
+share({
+  DOMException,
+  failure: (name, message) => makeWritable(new DOMException(message, name), ATTRIBUTES)
+})
 
 export default {}

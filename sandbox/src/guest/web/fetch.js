@@ -12,7 +12,9 @@ const [BODY_BYTES, HEADERS_BYTES, URL_CHARACTERS] = [1024 * 1024, 32 * 1024, 819
 /** As in Node.js, this is a TypeError whose cause has a code. SDKs look for these. @param {CodedFailure} failure */
 const failed = ({ code, message }) =>
   Object.assign(
-    new TypeError(`fetch failed: ${message}`, { cause: Object.assign(new Error(message), { code }) }),
+    new TypeError(`fetch failed: ${message}`, {
+      cause: Object.assign(new Error(message), { code })
+    }),
     { code }
   )
 
@@ -29,12 +31,19 @@ const optionsOf = async (request) => {
   const body = await request.bytes()
   if (!/^https?:/.test(url) || url.length > URL_CHARACTERS)
     refuse('SEND_INVALID', `it needs an HTTP URL of at most ${URL_CHARACTERS} characters`)
-  if (!METHODS.includes(method)) refuse('SEND_INVALID', `the method is one of ${METHODS.join(', ')}`)
+  if (!METHODS.includes(method))
+    refuse('SEND_INVALID', `the method is one of ${METHODS.join(', ')}`)
   const size = headers.reduce((sum, [name, value]) => sum + name.length + value.length + 4, 0)
   if (size > HEADERS_BYTES || headers.some(([, value]) => /[^\t -~\x80-\xff]/.test(value)))
-    refuse('SEND_INVALID', `the headers may take ${HEADERS_BYTES} bytes, without control characters`)
+    refuse(
+      'SEND_INVALID',
+      `the headers may take ${HEADERS_BYTES} bytes, without control characters`
+    )
   if (body.length > BODY_BYTES)
-    refuse('VALUE_TOO_LARGE', `the body takes ${body.length} bytes; at most ${BODY_BYTES} are allowed`)
+    refuse(
+      'VALUE_TOO_LARGE',
+      `the body takes ${body.length} bytes; at most ${BODY_BYTES} are allowed`
+    )
   return { url, method, headers, ...(body.length > 0 && { body }) }
 }
 
@@ -105,7 +114,12 @@ async function fetch(input, init) {
     }
     const hasBody = options.method !== 'HEAD' && ![204, 205, 304].includes(status)
     const response = new Response(hasBody ? body.stream : null, { headers })
-    for (const [name, value] of Object.entries({ status, statusText, url: options.url, type: 'basic' }))
+    for (const [name, value] of Object.entries({
+      status,
+      statusText,
+      url: options.url,
+      type: 'basic'
+    }))
       Object.defineProperty(response, name, { value })
     resolve(response)
   }

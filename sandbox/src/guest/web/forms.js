@@ -23,10 +23,17 @@ export const multipart = (form) => {
     const head = `Content-Disposition: form-data; name=${quoted(withCrlf(name))}`
     if (typeof value === 'string') return joined([`${head}\r\n\r\n${withCrlf(value)}\r\n`])
     const type = value.type || 'application/octet-stream'
-    return joined([`${head}; filename=${quoted(value.name)}\r\nContent-Type: ${type}\r\n\r\n`, value, '\r\n'])
+    return joined([
+      `${head}; filename=${quoted(value.name)}\r\nContent-Type: ${type}\r\n\r\n`,
+      value,
+      '\r\n'
+    ])
   })
   const boundary = `----halley-${comet.hash(joined(parts)).slice(0, 32)}`
-  const bytes = joined([...parts.flatMap((part) => [`--${boundary}\r\n`, part]), `--${boundary}--\r\n`])
+  const bytes = joined([
+    ...parts.flatMap((part) => [`--${boundary}\r\n`, part]),
+    `--${boundary}--\r\n`
+  ])
   return [bytes, `multipart/form-data; boundary=${boundary}`]
 }
 

@@ -20,7 +20,8 @@ export class Request extends Body {
     const { method: given = base?.method ?? 'GET', headers = base?.headers, body } = options ?? {}
     const { signal = base?.signal, redirect = base?.redirect ?? 'follow' } = options ?? {}
     const url = new URL(base?.url ?? `${input}`)
-    if (url.username + url.password !== '') throw new TypeError('the URL of a request cannot have a user')
+    if (url.username + url.password !== '')
+      throw new TypeError('the URL of a request cannot have a user')
     if (!TOKEN.test(given) || /^(connect|trace|track)$/i.test(given))
       throw new TypeError(`${given} is not allowed as a method`)
     const method = /^(delete|get|head|options|post|put)$/i.test(given) ? given.toUpperCase() : given
@@ -28,7 +29,12 @@ export class Request extends Body {
     if (content !== null && (method === 'GET' || method === 'HEAD'))
       throw new TypeError(`a request with the method ${method} has no body`)
     super(content, headers)
-    define(this, { url: url.href, method, redirect, signal: signal ?? new AbortController().signal })
+    define(this, {
+      url: url.href,
+      method,
+      redirect,
+      signal: signal ?? new AbortController().signal
+    })
   }
   clone() {
     return new Request(this, { body: take(this, true) })
@@ -43,12 +49,14 @@ export class Response extends Body {
     const text = JSON.stringify(data)
     if (text === undefined) throw new TypeError('the value has no JSON form')
     const response = new Response(encode(text), options)
-    if (!response.headers.has('content-type')) response.headers.set('content-type', 'application/json')
+    if (!response.headers.has('content-type'))
+      response.headers.set('content-type', 'application/json')
     return response
   }
   /** @param {unknown} url */
   static redirect(url, status = 302) {
-    if (![301, 302, 303, 307, 308].includes(status)) throw new RangeError(`${status} is not a redirect`)
+    if (![301, 302, 303, 307, 308].includes(status))
+      throw new RangeError(`${status} is not a redirect`)
     return new Response(null, { status, headers: { location: new URL(url).href } })
   }
   static error() {
@@ -58,8 +66,10 @@ export class Response extends Body {
   constructor(body = null, options = undefined) {
     const status = Math.trunc(options?.status ?? 200)
     const statusText = `${options?.statusText ?? ''}`
-    if (!(status >= 200 && status <= 599)) throw new RangeError('the status of a response is from 200 to 599')
-    if (!/^[\t -~\x80-\xff]*$/.test(statusText)) throw new TypeError('the statusText is not valid in HTTP')
+    if (!(status >= 200 && status <= 599))
+      throw new RangeError('the status of a response is from 200 to 599')
+    if (!/^[\t -~\x80-\xff]*$/.test(statusText))
+      throw new TypeError('the statusText is not valid in HTTP')
     if (body !== null && WITHOUT_BODY.includes(status))
       throw new TypeError(`a response with the status ${status} has no body`)
     super(body, options?.headers)

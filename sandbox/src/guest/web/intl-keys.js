@@ -45,7 +45,9 @@ export const text = (value) => `${value}`.toWellFormed()
 export const short = (value) => {
   const found = `${value}`
   if (found.length <= LONGEST) return found.toWellFormed()
-  throw new RangeError('a locale or an option of Intl has ' + found.length + ' characters, which is too long')
+  throw new RangeError(
+    'a locale or an option of Intl has ' + found.length + ' characters, which is too long'
+  )
 }
 
 /** NaN, the infinities and -0 cannot be copied to the host, which reads them from text instead. @param {unknown} value */
@@ -113,7 +115,8 @@ export const ask = (kind, key, method, ...operands) => {
  * `collate` is fast, because it reads the strings where they are. It gives undefined where it does not apply.
  * @param {string} key @param {unknown} a @param {unknown} b @returns {number}
  */
-export const compare = (key, a, b) => collate(key, a, b) ?? ask('Collator', key, 'compare', text(a), text(b))
+export const compare = (key, a, b) =>
+  collate(key, a, b) ?? ask('Collator', key, 'compare', text(a), text(b))
 
 /** `Intl.Locale`. Its getters read parts that the host has parsed once, and methods such as `getWeekInfo` ask the host each time. */
 export class Locale {

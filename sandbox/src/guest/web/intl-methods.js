@@ -2,7 +2,17 @@
 // interpreter's own, and a merge may still sort with localeCompare.
 /** @import { Options } from './intl-keys.js' */
 import { collate, isPure } from '../host.js'
-import { ask, compare, DEFAULT_KEY, decimal, hide, keyOf, localesOf, optionsOf, text } from './intl-keys.js'
+import {
+  ask,
+  compare,
+  DEFAULT_KEY,
+  decimal,
+  hide,
+  keyOf,
+  localesOf,
+  optionsOf,
+  text
+} from './intl-keys.js'
 
 /** @type {<Self extends object>(prototype: Self, name: string, format: (self: Self, locales: unknown, options?: Options) => unknown) => void} */
 const follow = (prototype, name, format) => {
@@ -15,7 +25,10 @@ const follow = (prototype, name, format) => {
   })
 }
 
-for (const { prototype } of /** @type {{ prototype: { valueOf(): unknown } }[]} */ ([Number, BigInt]))
+for (const { prototype } of /** @type {{ prototype: { valueOf(): unknown } }[]} */ ([
+  Number,
+  BigInt
+]))
   follow(prototype, 'toLocaleString', (self, locales, options) =>
     ask('NumberFormat', keyOf(locales, options), 'format', decimal(prototype.valueOf.call(self)))
   )
@@ -24,7 +37,12 @@ const DATE = { year: 'numeric', month: 'numeric', day: 'numeric' }
 const TIME = { hour: 'numeric', minute: 'numeric', second: 'numeric' }
 const OF_DATE = ['dateStyle', 'weekday', ...Object.keys(DATE)]
 const OF_TIME = ['timeStyle', 'dayPeriod', 'fractionalSecondDigits', ...Object.keys(TIME)]
-for (const [name, defaults, fields, refused] of /** @type {[string, Options, string[], string?][]} */ ([
+for (const [
+  name,
+  defaults,
+  fields,
+  refused
+] of /** @type {[string, Options, string[], string?][]} */ ([
   ['toLocaleString', { ...DATE, ...TIME }, [...OF_DATE, ...OF_TIME]],
   ['toLocaleDateString', DATE, OF_DATE, 'timeStyle'],
   ['toLocaleTimeString', TIME, OF_TIME, 'dateStyle']
@@ -33,7 +51,8 @@ for (const [name, defaults, fields, refused] of /** @type {[string, Options, str
     const time = Date.prototype.getTime.call(self)
     if (Number.isNaN(time)) return 'Invalid Date'
     const given = optionsOf(options)
-    if (/** @type {string} */ (refused) in given) throw new TypeError(name + '() takes no ' + refused)
+    if (/** @type {string} */ (refused) in given)
+      throw new TypeError(name + '() takes no ' + refused)
     if (!fields.some((field) => field in given)) Object.assign(given, defaults)
     return ask('DateTimeFormat', JSON.stringify([localesOf(locales), given]), 'format', time)
   })
@@ -79,6 +98,11 @@ const recentKey = (locales, options) => {
     isSame &&= name === recent.names[count] && options[name] === recent.values[count++]
   if (isSame && count === recent.names.length) return recent.key
   const given = optionsOf(options)
-  recent = { locales, names: Object.keys(given), values: Object.values(given), key: keyOf(locales, given) }
+  recent = {
+    locales,
+    names: Object.keys(given),
+    values: Object.values(given),
+    key: keyOf(locales, given)
+  }
   return recent.key
 }

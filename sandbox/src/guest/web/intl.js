@@ -40,10 +40,9 @@ const service = (kind, methods, bound) => {
   /** @this {object} @param {unknown} locales @param {Options} [options] @returns {object} */
   const Service = function (locales, options) {
     if (new.target === undefined && bound !== undefined)
-      return new /** @type {new (...given: unknown[]) => object} */ (/** @type {unknown} */ (Service))(
-        locales,
-        options
-      )
+      return new /** @type {new (...given: unknown[]) => object} */ (
+        /** @type {unknown} */ (Service)
+      )(locales, options)
     if (new.target === undefined) throw new TypeError('Intl.' + kind + ' must be called with new')
     const key = keyOf(locales, options)
     ask(kind, key, 'check')
@@ -83,12 +82,14 @@ const service = (kind, methods, bound) => {
  */
 const formats = (kind, name, convert) => ({
   [name]: (key, first, second) => ask(kind, key, name, ...convert(first, second)),
-  [name + 'ToParts']: (key, first, second) => ask(kind, key, name + 'ToParts', ...convert(first, second))
+  [name + 'ToParts']: (key, first, second) =>
+    ask(kind, key, name + 'ToParts', ...convert(first, second))
 })
 
 /** @type {(convert: (value: unknown) => unknown) => (start: unknown, end: unknown) => unknown[]} */
 const range = (convert) => (start, end) => {
-  if (start === undefined || end === undefined) throw new TypeError('a range needs a start and an end')
+  if (start === undefined || end === undefined)
+    throw new TypeError('a range needs a start and an end')
   return [convert(start), convert(end)]
 }
 
@@ -100,7 +101,8 @@ const item = (value) => {
 
 /** @param {Options} value */
 const duration = (value) => {
-  if (Object(value) !== value) throw new TypeError('a duration must be an object, such as { hours: 2 }')
+  if (Object(value) !== value)
+    throw new TypeError('a duration must be an object, such as { hours: 2 }')
   return Object.fromEntries(
     UNITS.flatMap((unit) => (value[unit] === undefined ? [] : [[unit, number(value[unit])]]))
   )
@@ -114,7 +116,11 @@ const segment = (key, value) => {
   /** @param {number} place */
   const at = (place) => {
     /** @type {{ segment: string, index: number, input: string, isWordLike?: boolean }} */
-    const found = { segment: input.slice(starts[place], starts[place + 1]), index: starts[place], input }
+    const found = {
+      segment: input.slice(starts[place], starts[place + 1]),
+      index: starts[place],
+      input
+    }
     if (words.length > 0) found.isWordLike = words[place]
     return found
   }
@@ -156,7 +162,8 @@ service(
 )
 service('PluralRules', {
   select: (key, value) => ask('PluralRules', key, 'select', number(value)),
-  selectRange: (key, start, end) => ask('PluralRules', key, 'selectRange', ...range(number)(start, end))
+  selectRange: (key, start, end) =>
+    ask('PluralRules', key, 'selectRange', ...range(number)(start, end))
 })
 service(
   'RelativeTimeFormat',
@@ -164,7 +171,9 @@ service(
 )
 service(
   'ListFormat',
-  formats('ListFormat', 'format', (list = []) => [[.../** @type {Iterable<unknown>} */ (list)].map(item)])
+  formats('ListFormat', 'format', (list = []) => [
+    [.../** @type {Iterable<unknown>} */ (list)].map(item)
+  ])
 )
 service(
   'DurationFormat',

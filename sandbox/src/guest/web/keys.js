@@ -36,9 +36,15 @@ export class CryptoKey {
 const createKey = (type, algorithm, material, extractable, given) => {
   const usages = [...new Set(given)]
   const allowed = { secret: USAGES[algorithm.name], public: ['verify'], private: ['sign'] }[type]
-  if (usages.some((usage) => !allowed.includes(usage)) || (usages.length === 0 && type !== 'public')) {
+  if (
+    usages.some((usage) => !allowed.includes(usage)) ||
+    (usages.length === 0 && type !== 'public')
+  ) {
     for (const usage of usages) needOneOf([...SIGNING, ...DERIVING, ...CIPHERING], usage)
-    throw failure('SyntaxError', 'a ' + type + ' key of ' + algorithm.name + ' is for: ' + allowed.join(', '))
+    throw failure(
+      'SyntaxError',
+      'a ' + type + ' key of ' + algorithm.name + ' is for: ' + allowed.join(', ')
+    )
   }
   const key = Object.assign(Object.create(CryptoKey.prototype), {
     type,
@@ -74,7 +80,8 @@ const importSecret = (format, data, name, algorithm, extractable, usages) => {
   const isDerived = USAGES[name] === DERIVING
   if (format !== 'raw' && (format !== 'jwk' || isDerived))
     throw unsupported('format ' + format + ' for ' + name)
-  if (isDerived && extractable) throw failure('SyntaxError', 'a key of ' + name + ' cannot be extractable')
+  if (isDerived && extractable)
+    throw failure('SyntaxError', 'a key of ' + name + ' cannot be extractable')
   if (format === 'jwk' && (data.kty !== 'oct' || typeof data.k !== 'string'))
     throw failure('DataError', 'a JWK of ' + name + ' needs kty: "oct" and k')
   const bytes = format === 'raw' ? bytesOf(data) : ask('fromBase64', { text: data.k })
@@ -107,7 +114,9 @@ const importOfPair = (format, data, name, algorithm, extractable, usages) => {
 /** The `alg` of a key's JWK, where the key alone decides it. @param {KeyAlgorithm} algorithm */
 export const jwkAlgorithm = ({ name, hash, length }) => {
   if (name === 'AES-GCM') return 'A' + length + 'GCM'
-  return hash && { HMAC: 'HS', 'RSA-PSS': 'PS', 'RSASSA-PKCS1-v1_5': 'RS' }[name] + hash.name.slice(4)
+  return (
+    hash && { HMAC: 'HS', 'RSA-PSS': 'PS', 'RSASSA-PKCS1-v1_5': 'RS' }[name] + hash.name.slice(4)
+  )
 }
 
 /** @param {Jwk} jwk @param {Key} key */

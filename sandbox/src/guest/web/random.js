@@ -22,7 +22,8 @@ export default {
       let id = ''
       for (let index = 0; index < 16; index++)
         id +=
-          (index > 2 && index < 12 && index % 2 === 0 ? '-' : '') + (256 + bytes[index]).toString(16).slice(1)
+          (index > 2 && index < 12 && index % 2 === 0 ? '-' : '') +
+          (256 + bytes[index]).toString(16).slice(1)
       return id
     }
   }

@@ -32,7 +32,10 @@ const begin = (type, key, method, args) => {
 const remote = (type, key) => {
   /** @type {ProxyHandler<object>['get']} */
   const get = (_, method) =>
-    typeof method !== 'string' || method === 'then' || method === 'toJSON' || method in Object.prototype
+    typeof method !== 'string' ||
+    method === 'then' ||
+    method === 'toJSON' ||
+    method in Object.prototype
       ? undefined
       : (/** @type {unknown[]} */ ...args) => begin(type, key, method, args)
   return new Proxy({}, { get })
@@ -41,7 +44,9 @@ const remote = (type, key) => {
 provideReads({
   object(name, id) {
     if (typeof name !== 'string' || typeof id !== 'string' || !host('isInstance', name, id))
-      throw invalidKey('comet.object() needs the name of a class, and an id, which is text and not empty')
+      throw invalidKey(
+        'comet.object() needs the name of a class, and an id, which is text and not empty'
+      )
     return remote('object', `${name}/${id}`)
   },
   queries(name) {

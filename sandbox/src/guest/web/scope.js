@@ -36,7 +36,9 @@ const fromAsync = async (items, map = (item) => item, self = undefined) => {
   /** @type {unknown[]} */
   const found = []
   const isIterable = items[Symbol.asyncIterator] ?? items[Symbol.iterator]
-  for await (const item of isIterable ? /** @type {AsyncIterable<unknown>} */ (items) : Array.from(items))
+  for await (const item of isIterable
+    ? /** @type {AsyncIterable<unknown>} */ (items)
+    : Array.from(items))
     found.push(await map.call(self, item, found.length))
   return found
 }

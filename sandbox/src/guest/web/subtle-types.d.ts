@@ -36,7 +36,10 @@ export type Material = Uint8Array | Jwk
 
 /** What each of the host's operations returns. */
 export interface SubtleResults
-  extends Record<'digest' | 'export' | 'sign' | 'encrypt' | 'decrypt' | 'derive' | 'fromBase64', Uint8Array>,
+  extends Record<
+      'digest' | 'export' | 'sign' | 'encrypt' | 'decrypt' | 'derive' | 'fromBase64',
+      Uint8Array
+    >,
     Record<'verify' | 'equal', boolean> {
   import: { jwk: Jwk; details: object }
   toBase64: string

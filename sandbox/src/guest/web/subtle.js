@@ -24,7 +24,8 @@ import { CryptoKey, importKey, jwkAlgorithm, materialOf, using } from './keys.js
 const signing = (algorithm, key, usage, data) => {
   /** @type {SubtleRequest} */
   const request = { ...using(algorithm, key, usage), data: bytesOf(data) }
-  if (request.name !== 'Ed25519') request.hash = hashOf(request.name === 'ECDSA' ? algorithm : key.algorithm)
+  if (request.name !== 'Ed25519')
+    request.hash = hashOf(request.name === 'ECDSA' ? algorithm : key.algorithm)
   if (request.name === 'RSA-PSS') request.saltLength = integer(algorithm.saltLength, 'saltLength')
   return request
 }
@@ -60,9 +61,13 @@ const derive = (algorithm, key, usage, length) => {
 /** The bits of a new secret key. For HMAC the default is a block of its hash. @param {Algorithm} algorithm */
 const lengthOf = (algorithm) => {
   const name = nameOf(algorithm, ['HMAC', 'AES-GCM'])
-  if (name === 'HMAC' && algorithm.length === undefined) return /384|512/.test(hashOf(algorithm)) ? 1024 : 512
+  if (name === 'HMAC' && algorithm.length === undefined)
+    return /384|512/.test(hashOf(algorithm)) ? 1024 : 512
   const length = integer(algorithm.length, 'length')
-  if (isStandard && (name === 'HMAC' ? length === 0 : !AES_BITS.includes(8 * Math.ceil(length / 8))))
+  if (
+    isStandard &&
+    (name === 'HMAC' ? length === 0 : !AES_BITS.includes(8 * Math.ceil(length / 8)))
+  )
     throw failure('OperationError', `a key of ${name} cannot have ${length} bits`)
   return length
 }
@@ -93,7 +98,8 @@ const subtle = {
   async sign(algorithm, key, data) {
     const request = signing(algorithm, key, 'sign', data)
     // These signatures differ each time, so they count as random numbers: a merge cannot make one, and the result is not cached.
-    if (request.name === 'ECDSA' || request.name === 'RSA-PSS') random('signing with ' + request.name, 1)
+    if (request.name === 'ECDSA' || request.name === 'RSA-PSS')
+      random('signing with ' + request.name, 1)
     return bufferOf('sign', request)
   },
   verify: async (algorithm, key, signature, data) =>
@@ -102,7 +108,13 @@ const subtle = {
   decrypt: async (algorithm, key, data) => ciphering('decrypt', algorithm, key, data),
   deriveBits: async (algorithm, key, length) => derive(algorithm, key, 'deriveBits', length),
   deriveKey: async (algorithm, key, derived, extractable, usages) =>
-    importKey('raw', derive(algorithm, key, 'deriveKey', lengthOf(derived)), derived, extractable, usages),
+    importKey(
+      'raw',
+      derive(algorithm, key, 'deriveKey', lengthOf(derived)),
+      derived,
+      extractable,
+      usages
+    ),
   wrapKey: () => Promise.reject(unsupported('wrapKey()')),
   unwrapKey: () => Promise.reject(unsupported('unwrapKey()')),
   // Cloudflare's addition, which programs use to check the signatures of webhooks.

@@ -11,7 +11,8 @@ const { at, set } = TYPED
 
 /** @param {unknown} array */
 const checkArray = (array) => {
-  if (Reflect.get(TYPED, Symbol.toStringTag, array) !== 'Uint8Array') throw new TypeError('not a Uint8Array')
+  if (Reflect.get(TYPED, Symbol.toStringTag, array) !== 'Uint8Array')
+    throw new TypeError('not a Uint8Array')
 }
 
 /** @param {unknown} text */

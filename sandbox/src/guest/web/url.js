@@ -84,7 +84,9 @@ export class URLSearchParams {
   }
   sort() {
     this.#become(
-      this.#pairs.sort((a, b) => /** @type {never} */ (a[0] > b[0]) - /** @type {never} */ (a[0] < b[0]))
+      this.#pairs.sort(
+        (a, b) => /** @type {never} */ (a[0] > b[0]) - /** @type {never} */ (a[0] < b[0])
+      )
     )
   }
   /** @param {Function} visit @param {unknown} self */

@@ -46,7 +46,10 @@ const call = (key, method, given, kind = 'call', name = method, shown = key) =>
 const remote = (begin) => {
   /** @type {ProxyHandler<object>['get']} */
   const get = (_, method) =>
-    typeof method !== 'string' || method === 'then' || method === 'toJSON' || method in Object.prototype
+    typeof method !== 'string' ||
+    method === 'then' ||
+    method === 'toJSON' ||
+    method in Object.prototype
       ? undefined
       : (/** @type {unknown[]} */ ...args) => begin(method, args)
   return new Proxy({}, { get })
@@ -85,7 +88,13 @@ export const remoteRun = (name, id) => {
     // With `needsResult`, a child of an earlier round is refused, because its result would be stale. Revision 1 has only `startAs`, which passes the user.
     const { user } = start.caller
     return rules > 1
-      ? call(key, 'startFor', [{ user, round: start.index, needsResult }, ...args], 'workflow', 'start')
+      ? call(
+          key,
+          'startFor',
+          [{ user, round: start.index, needsResult }, ...args],
+          'workflow',
+          'start'
+        )
       : call(key, 'startAs', [user, ...args], 'workflow', 'start')
   }
   /** @type {Record<string, (...args: unknown[]) => Promise<unknown>>} */
@@ -93,9 +102,11 @@ export const remoteRun = (name, id) => {
     start: (...args) => startChild(args, false),
     result: () =>
       awaited(() => {
-        if (key === real.getASOKey()) throw coded('PROMISE_PENDING', 'a run cannot wait for its own result')
+        if (key === real.getASOKey())
+          throw coded('PROMISE_PENDING', 'a run cannot wait for its own result')
         /** The other run answers at once if it has ended. Otherwise it sends a message when it does. @param {number} context */
-        const send = (context) => real.send(key, { context })[`${CALL}subscribe`](context, start.origin)
+        const send = (context) =>
+          real.send(key, { context })[`${CALL}subscribe`](context, start.origin)
         return { kind: 'workflow', name: `${key} result`, run: key, send, isWait: true }
       }),
     run: (...args) => startChild(args, true).then(handle.result),

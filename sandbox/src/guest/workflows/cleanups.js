@@ -65,7 +65,8 @@ export const isInRunningCleanup = () => running > 0 && isInCleanup()
 export const hasCleanups = () => running + deferred.length > 0
 
 /** Whether steps outside of cleanup are pending, for which a cancellation waits before it throws. */
-export const isSettling = () => series.size > 0 || pending.values().some(({ isCleanup }) => !isCleanup)
+export const isSettling = () =>
+  series.size > 0 || pending.values().some(({ isCleanup }) => !isCleanup)
 
 /** The oldest call or request outside of cleanup that has no response. Waits and streamed bodies may take days, so they do not count. */
 const oldestInFlight = () => {
@@ -88,7 +89,8 @@ export const noteRequest = () => {
 }
 
 /** @param {string} message */
-const abandoned = (message, stack = '') => Object.assign(coded('CLEANUP_ABANDONED', message), { stack })
+const abandoned = (message, stack = '') =>
+  Object.assign(coded('CLEANUP_ABANDONED', message), { stack })
 
 /** @param {unknown} thrown by a cleanup */
 const noteThrown = (thrown) => {
@@ -106,7 +108,9 @@ export const noteIfStray = (step) => {
   execution.isCutShort = true
   const label = `${step.kind} ${step.name}`.trim()
   noteFailedCleanup(
-    abandoned(`${label} was refused, because it was begun at the end of a cleanup, which has not awaited it`)
+    abandoned(
+      `${label} was refused, because it was begun at the end of a cleanup, which has not awaited it`
+    )
   )
 }
 
@@ -114,7 +118,9 @@ export const noteIfStray = (step) => {
 export const noteRejections = ([message]) => {
   if (wasOpenInEntry && message !== undefined)
     noteFailedCleanup(
-      abandoned(`during a cleanup, nothing has awaited a promise, which was rejected with "${message}"`)
+      abandoned(
+        `during a cleanup, nothing has awaited a promise, which was rejected with "${message}"`
+      )
     )
   wasOpenInEntry = false
 }
@@ -166,8 +172,11 @@ export const timerContext = () => ({
 /** The last cleanup has ended in this turn, so the steps and timers that cleanup has begun in it become strays. */
 const dismissStrays = () => {
   const stray = { isCleanup: false, isStray: true }
-  for (const [id, timer] of timers) if (id > turn.timersBefore && timer.isCleanup) Object.assign(timer, stray)
-  const steps = [...pending.values()].filter(({ id, isCleanup }) => id > turn.stepsBefore && isCleanup)
+  for (const [id, timer] of timers)
+    if (id > turn.timersBefore && timer.isCleanup) Object.assign(timer, stray)
+  const steps = [...pending.values()].filter(
+    ({ id, isCleanup }) => id > turn.stepsBefore && isCleanup
+  )
   for (const step of steps) Object.assign(step, stray)
   if (!execution.cancellation || steps.length === 0) return
   for (const step of steps) {
@@ -181,9 +190,10 @@ const dismissStrays = () => {
 /** @returns {(PendingStep | Timeout)[]} strays too */
 const leftovers = () =>
   hasContext
-    ? [...pending.values(), ...timers.values().filter(({ isUnreferenced }) => !isUnreferenced)].filter(
-        ({ isCleanup, isStray }) => isCleanup || isStray
-      )
+    ? [
+        ...pending.values(),
+        ...timers.values().filter(({ isUnreferenced }) => !isUnreferenced)
+      ].filter(({ isCleanup, isStray }) => isCleanup || isStray)
     : []
 
 /** @param {PendingStep | Timeout} left */
@@ -200,7 +210,8 @@ export const continueCleanups = () => {
   turn = newTurn()
   for (let at = deferred.length - 1; at >= 0 && deferred[at].after === undefined; at--)
     deferred[at].after = execution.lastStep
-  if (nextTurns.length > 0 || deferred.length === 0 || execution.cancellation) return nextTurns.shift()
+  if (nextTurns.length > 0 || deferred.length === 0 || execution.cancellation)
+    return nextTurns.shift()
   const oldest = oldestInFlight()
   const ready = deferred.findLastIndex(({ after = 0 }) => after < oldest) + 1
   return ready > 0 ? () => beginDeferred(ready) : undefined

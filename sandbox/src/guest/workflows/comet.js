@@ -17,19 +17,37 @@ const RESTART_BYTES = 64 * 1024
 
 /** @param {string} what */
 const unavailable = (what) => () => {
-  throw coded('IMPURE', `${what} is not available in a workflow; call a method of an instance that uses it`)
+  throw coded(
+    'IMPURE',
+    `${what} is not available in a workflow; call a method of an instance that uses it`
+  )
 }
 
 /** @type {Record<string, () => unknown>} */
-const noRows = Object.fromEntries(Object.keys(real.rows).map((name) => [name, unavailable('comet.rows')]))
+const noRows = Object.fromEntries(
+  Object.keys(real.rows).map((name) => [name, unavailable('comet.rows')])
+)
 noRows.within = () => noRows
 
 const members = {
   ...Object.fromEntries(Object.keys(real).map((name) => [name, unavailable(`comet.${name}()`)])),
-  ...{ rows: noRows, sleep, receive, object: remoteInstance, queries: remoteQueries, workflow: remoteRun },
-  ...{ hash: real.hash, verify: real.verify, getSystemTime: real.getSystemTime, getASOKey: real.getASOKey },
+  ...{
+    rows: noRows,
+    sleep,
+    receive,
+    object: remoteInstance,
+    queries: remoteQueries,
+    workflow: remoteRun
+  },
+  ...{
+    hash: real.hash,
+    verify: real.verify,
+    getSystemTime: real.getSystemTime,
+    getASOKey: real.getASOKey
+  },
   // Revisions 1 and 2 ignore declared cleanup, so there the task is just run.
-  cleanup: rules < 3 ? (/** @type {() => unknown} */ task) => NativePromise.resolve(task()) : cleanup,
+  cleanup:
+    rules < 3 ? (/** @type {() => unknown} */ task) => NativePromise.resolve(task()) : cleanup,
   get signal() {
     return rules < 3 ? undefined : currentSignal()
   },
@@ -52,7 +70,10 @@ const members = {
     needRunning('comet.restart()')
     const { copy, bytes } = measure(packed(args), 'each argument of comet.restart()', true)
     if (rules > 1 && bytes > RESTART_BYTES)
-      throw coded('VALUE_TOO_LARGE', `the arguments of comet.restart() may take ${RESTART_BYTES} bytes`)
+      throw coded(
+        'VALUE_TOO_LARGE',
+        `the arguments of comet.restart() may take ${RESTART_BYTES} bytes`
+      )
     policy.admitRestart?.()
     policy.end({ restart: copy })
     return new NativePromise(() => {})

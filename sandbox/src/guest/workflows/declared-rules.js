@@ -274,7 +274,8 @@ const finishIfOver = () => {
   // Other branches may have yet to hear of the cancellation, and to clean up.
   else if (execution.isCancellationThrown)
     finish(
-      hiddenFailure ?? (hasResult || isOwnCancellation(ending.thrown) ? ending : { thrown: cancelled() })
+      hiddenFailure ??
+        (hasResult || isOwnCancellation(ending.thrown) ? ending : { thrown: cancelled() })
     )
 }
 

@@ -63,11 +63,13 @@ export const dispatch = (run) => {
     bytes += step.bytes
   }
   for (const step of pending.values()) if (step.id <= run.sent) add(step)
-  for (const step of aborted.splice(0, PER_EVENT.aborts)) if (step.id <= run.sent) step.abort?.(step.id)
+  for (const step of aborted.splice(0, PER_EVENT.aborts))
+    if (step.id <= run.sent) step.abort?.(step.id)
   const before = bytes
   for (const step of unsent) {
     if (count >= IN_FLIGHT.count || bytes >= IN_FLIGHT.bytes) break
-    if (sends++ === PER_EVENT.sends || bytes - before > PER_EVENT.bytes) return { count, hasMore: true }
+    if (sends++ === PER_EVENT.sends || bytes - before > PER_EVENT.bytes)
+      return { count, hasMore: true }
     step.send?.(step.id, idempotencyKey(step))
     unsent.delete(step)
     run.sent = step.id
@@ -84,7 +86,10 @@ export const outcomeOf = ({ result, error, cleanupError }) => {
   if (error) return { error: { code: error.code, message: error.message + cleanup } }
   if (measure(result, 'the result').bytes <= MESSAGE_BYTES) return { value: result }
   return {
-    error: { code: 'VALUE_TOO_LARGE', message: `a result for another run may take ${MESSAGE_BYTES} bytes` }
+    error: {
+      code: 'VALUE_TOO_LARGE',
+      message: `a result for another run may take ${MESSAGE_BYTES} bytes`
+    }
   }
 }
 

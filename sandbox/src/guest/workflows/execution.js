@@ -77,7 +77,8 @@ export const leave = () => {
 
 /** @param {string} what */
 export const needRunning = (what) => {
-  if (!isRunning) throw coded('IMPURE', `${what} is only available while the workflow's function runs`)
+  if (!isRunning)
+    throw coded('IMPURE', `${what} is only available while the workflow's function runs`)
 }
 
 /** @param {End} end */

@@ -10,7 +10,8 @@ import { shortened } from './values.js'
 const MARK = 'in an earlier run with this id, which ended at '
 
 /** The failure, unless it is an expired run's. @param {Run['cleanupError']} failure */
-export const unlessInherited = (failure) => (failure?.message.startsWith(MARK) ? undefined : failure)
+export const unlessInherited = (failure) =>
+  failure?.message.startsWith(MARK) ? undefined : failure
 
 /** The first failed cleanup among the expired runs with this id. @param {Run} run */
 export const inheritedFailure = (run) =>

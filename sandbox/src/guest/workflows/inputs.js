@@ -51,7 +51,8 @@ function* deliverOutcome(outcome) {
 /** @param {Entry<Cancel>} entry */
 const deliverCancellation = (entry) => {
   // Fixed code may have returned before it reaches the cancellation.
-  if (execution.end && 'result' in execution.end && unsent.size === 0) execution.end.isComplete = true
+  if (execution.end && 'result' in execution.end && unsent.size === 0)
+    execution.end.isComplete = true
   execution.cancellation = entry.value
   execution.sentBeforeCancellation = entry.sent ?? execution.lastStep
   execution.lastStepBeforeCancellation = execution.lastStep
@@ -105,7 +106,9 @@ function* seedsOf(entry) {
     }
   }
   if (isStuck())
-    finish({ thrown: coded('PROMISE_PENDING', 'the workflow waits for a promise that nothing will settle') })
+    finish({
+      thrown: coded('PROMISE_PENDING', 'the workflow waits for a promise that nothing will settle')
+    })
   if (execution.end && !hadEnded) effects.isEnd = true
 }
 

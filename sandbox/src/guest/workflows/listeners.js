@@ -32,7 +32,9 @@ export const continueMutedReplay = (run, { index, digest }) => {
   }
   const { end } = execution
   if (run.stopped || !end?.isComplete || digestOf(end.result) !== digest) {
-    log('the function has returned, but a listener of comet.signal has changed its steps or its result')
+    log(
+      'the function has returned, but a listener of comet.signal has changed its steps or its result'
+    )
     return { state: 'cancelled' }
   }
   // An exported journal then replays to the same end.

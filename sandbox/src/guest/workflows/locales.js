@@ -12,7 +12,8 @@ const needEnglish = (name, locales, options = {}) => {
   const isPlain = Object.entries(Object(options)).every(
     ([key, value]) => key === 'timeZone' && value === 'UTC'
   )
-  if (isPlain && ENGLISH.some((known) => known === (Array.isArray(locales) ? locales[0] : locales))) return
+  if (isPlain && ENGLISH.some((known) => known === (Array.isArray(locales) ? locales[0] : locales)))
+    return
   const message = `${name}() has only English in UTC in a workflow, and no options; call a method of an instance that uses it`
   throw Object.assign(new TypeError(message), { code: 'ARGUMENT_INVALID' })
 }
@@ -39,7 +40,8 @@ const compareInEnglish = String.prototype.localeCompare
 hide(String.prototype, {
   /** @this {string} @param {string} other @param {unknown} locales @param {unknown} options */
   localeCompare(other, locales, options) {
-    if (locales !== undefined || options !== undefined) needEnglish('localeCompare', locales, options)
+    if (locales !== undefined || options !== undefined)
+      needEnglish('localeCompare', locales, options)
     return compareInEnglish.call(this, other)
   }
 })

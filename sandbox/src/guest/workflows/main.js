@@ -88,7 +88,9 @@ const handlers = {
     const { payload } = caller
     if (!Array.isArray(payload))
       refuse('METHOD_UNKNOWN', 'the state of a run is not public; call its method status')
-    return payload.length > 0 ? callMethod(this, caller, payload[0], payload.slice(1)) : description()
+    return payload.length > 0
+      ? callMethod(this, caller, payload[0], payload.slice(1))
+      : description()
   },
   /** @this {Run | NoRun} @param {Message} message */
   onMessage(message) {
@@ -100,15 +102,35 @@ const handlers = {
   /** @this {Run} @param {(Answer & HttpResponsePart) | { kind: 'replay', entry: ExportedEntry }} answer */
   onAnswer(answer) {
     if (answer.kind === 'replay') return replayExported(this, answer.entry)
-    const { kind, method, context: step, value, head, body, error, more, resent, isInDoubt } = answer
+    const {
+      kind,
+      method,
+      context: step,
+      value,
+      head,
+      body,
+      error,
+      more,
+      resent,
+      isInDoubt
+    } = answer
     if (step === undefined || resent) return
     if (error && isOrphan(this, step))
       log(`step ${step} has failed after the function's end, with ${error.code}: ${error.message}`)
     if (kind !== 'message')
-      return takeInput(this, { type: 'outcome', step, value: head ?? value, body, error, more, isInDoubt })
+      return takeInput(this, {
+        type: 'outcome',
+        step,
+        value: head ?? value,
+        body,
+        error,
+        more,
+        isInDoubt
+      })
     if (error) return takeInput(this, { type: 'outcome', step, error, thrownAt: value })
     // `subscribe` returns the outcome of a run that has ended. Otherwise it returns nothing, and the outcome comes later, as the message `ended`.
-    if (method !== `${CALL}subscribe`) takeInput(this, { type: 'outcome', step, value: value ?? null })
+    if (method !== `${CALL}subscribe`)
+      takeInput(this, { type: 'outcome', step, value: value ?? null })
     else if (value) takeInput(this, { type: 'outcome', step, .../** @type {Outcome} */ (value) })
   },
   /** @this {Run} */
@@ -136,5 +158,10 @@ export default {
   clearTimeout,
   clearInterval: clearTimeout,
   [Symbol.for('halley.fetch')]: prepareRequest,
-  [Symbol.for('halley.run')]: { comet: workflowComet, define, marks, uninterrupted: policy.uninterrupted }
+  [Symbol.for('halley.run')]: {
+    comet: workflowComet,
+    define,
+    marks,
+    uninterrupted: policy.uninterrupted
+  }
 }

@@ -63,18 +63,25 @@ const authorize = (run, caller, action, details) => {
 
 /** @param {Caller} caller */
 const needOperator = (caller) => {
-  if (caller.isVisitor || caller.object !== undefined) refuse('RUN_FORBIDDEN', 'only an operator may do this')
+  if (caller.isVisitor || caller.object !== undefined)
+    refuse('RUN_FORBIDDEN', 'only an operator may do this')
 }
 
 /** @type {(run: Run | NoRun) => asserts run is Run} */
 const needRun = (run) => {
   if (run.state === undefined)
-    refuse('RUN_UNKNOWN', `there is no run ${real.getASOKey()}; it was never started, or has expired`)
+    refuse(
+      'RUN_UNKNOWN',
+      `there is no run ${real.getASOKey()}; it was never started, or has expired`
+    )
 }
 
 /** @param {Run} run */
 const refuseEnded = (run) =>
-  refuse('RUN_ENDED', `the run ${real.getASOKey()} ${run.state === 'cancelled' ? 'was' : 'has'} ${run.state}`)
+  refuse(
+    'RUN_ENDED',
+    `the run ${real.getASOKey()} ${run.state === 'cancelled' ? 'was' : 'has'} ${run.state}`
+  )
 
 /** @param {unknown[]} args */
 const checkArguments = (args) => {
@@ -87,7 +94,10 @@ const checkArguments = (args) => {
     wrong < 0
       ? `${args.length} argument${args.length === 1 ? '' : 's'}`
       : `a wrong value for ${parameters[wrong]}`
-  refuse('ARGUMENTS_INVALID', `${workflow.name}(${parameters.join(', ')}) was started with ${given}`)
+  refuse(
+    'ARGUMENTS_INVALID',
+    `${workflow.name}(${parameters.join(', ')}) was started with ${given}`
+  )
 }
 
 /** @param {Run | NoRun} instance @param {Caller} caller @param {unknown[]} args @param {number} [callerRound] */
@@ -96,7 +106,10 @@ const startRun = (instance, caller, args, callerRound) => {
   if (caller.object === undefined) authorize(instance, caller, 'start', { args })
   if (instance.state !== undefined && !hasExpired(instance)) return { isNew: false }
   if (instance.state === undefined && workflow.rules === 3 && rules < 3)
-    refuse('CODE_INVALID', `${workflow.name} is stored under other rules than it names; deploy it again`)
+    refuse(
+      'CODE_INVALID',
+      `${workflow.name} is stored under other rules than it names; deploy it again`
+    )
   /** @type {Run} */
   const initial = {
     state: 'running',
@@ -124,7 +137,8 @@ const startRun = (instance, caller, args, callerRound) => {
 const statusOf = (run, isVisitor) => {
   const { state, progress, result, waitsFor, version, steps, startedAt, updatedAt, endedAt } = run
   /** @param {Run['error']} error */
-  const shown = (error) => (error && isVisitor ? { code: error.code, message: error.message } : error)
+  const shown = (error) =>
+    error && isVisitor ? { code: error.code, message: error.message } : error
   const errors = { error: shown(run.error), cleanupError: shown(unlessInherited(run.cleanupError)) }
   const own = isVisitor
     ? undefined
@@ -219,7 +233,11 @@ const PUBLIC = {
   journal(run, caller, /** @type {{ next?: unknown, offset?: unknown } | undefined} */ page) {
     needOperator(caller)
     needRun(run)
-    return journalPage(run, Math.max(run.first, integerOrZero(page?.next)), integerOrZero(page?.offset))
+    return journalPage(
+      run,
+      Math.max(run.first, integerOrZero(page?.next)),
+      integerOrZero(page?.offset)
+    )
   },
   resume(run, caller, /** @type {{ retry?: unknown } | undefined} */ options) {
     needOperator(caller)
@@ -233,7 +251,11 @@ const PUBLIC = {
     // Programs resume every run that is listed, so this is no error. But a cleanup that has succeeded must not run again.
     if (run.state === 'cancelled' && !hasCleanupFailed) return statusOf(run)
     // A stored run of revision 1 may have begun with code for revision 2, which runs under both.
-    if (workflow.rules !== undefined && workflow.rules !== rules && !(workflow.rules === 2 && rules === 1))
+    if (
+      workflow.rules !== undefined &&
+      workflow.rules !== rules &&
+      !(workflow.rules === 2 && rules === 1)
+    )
       refuse(
         'REPLAY_DIFFERS',
         `the run has begun under rules = '${RULE_NAMES[rules - 1]}', and the latest code has others, which could skip its cleanup; to resume it, roll back to a version with the run's rules, or deploy a fix that names them with the halley that has compiled that version`

@@ -42,7 +42,8 @@ const labelOf = (step) => `${step.kind} ${step.name}`.trim()
 
 /** Says what the function has done in place of a recorded step. @param {Step} before @param {Step | undefined} step */
 const insteadOf = (before, step) => {
-  if (step) return `is now ${labelOf(step)}${labelOf(step) === labelOf(before) ? ' with other content' : ''}`
+  if (step)
+    return `is now ${labelOf(step)}${labelOf(step) === labelOf(before) ? ' with other content' : ''}`
   const { end } = execution
   return end && 'thrown' in end
     ? `is missing, because the code threw ${errorOf(end.thrown).message}`
@@ -55,7 +56,8 @@ const insteadOf = (before, step) => {
  */
 const isSameStep = (before, step) =>
   step !== undefined &&
-  (step.digest === before.digest || (withStack.has(step.digest) && labelOf(step) === labelOf(before)))
+  (step.digest === before.digest ||
+    (withStack.has(step.digest) && labelOf(step) === labelOf(before)))
 
 /**
  * @param {Omit<Effects, 'ended'>} recorded @param {Effects} repeated
@@ -70,7 +72,8 @@ const compare = (recorded, { began, isEnd }, isComplete) => {
   if (!isComplete) return
   const added = began[recorded.began.length]
   if (added) differs(`step ${added.step}, ${labelOf(added)}, is new`)
-  if (isEnd !== recorded.isEnd) differs(isEnd ? 'the function ends earlier' : 'the function had ended')
+  if (isEnd !== recorded.isEnd)
+    differs(isEnd ? 'the function ends earlier' : 'the function had ended')
 }
 
 /**
@@ -91,10 +94,13 @@ const checkRetry = (run, { step: id, error }) => {
   if (step?.hasOutcome)
     differs(`step ${id} cannot be retried, because the code has read a part of its response`)
   if (!step || !run.cancellation || !stepsToRetry(run).includes(id)) return
-  if (!error && step.kind !== 'fetch') differs(`step ${id} cannot be retried, because it has succeeded`)
+  if (!error && step.kind !== 'fetch')
+    differs(`step ${id} cannot be retried, because it has succeeded`)
   // Under revision 1, a cancellation ends every other step by itself.
   if (rules > 1 && !step.isCleanup)
-    differs(`step ${id} cannot be retried, because the run is cancelled, and that step is not cleanup`)
+    differs(
+      `step ${id} cannot be retried, because the run is cancelled, and that step is not cleanup`
+    )
 }
 
 /**
@@ -141,7 +147,8 @@ export const catchUp = (run, fresh) => {
     entries += isReplay ? 1 : 10
     bytes += entry.bytes + 256 * done.began.length
     if (isReplay) continue
-    if (done.began.length + done.ended.length > 0 || done.isEnd || recorded?.isEnd) writeEffects(index, done)
+    if (done.began.length + done.ended.length > 0 || done.isEnd || recorded?.isEnd)
+      writeEffects(index, done)
     run.steps = execution.lastStep
     if (!hasThrown()) run.done = index + 1
   }

@@ -18,9 +18,11 @@ const plainError = ({ name, message, code }) => ({
 
 /** Why something cannot be stored, whatever its parts are. @param {unknown} value */
 const faultOf = (value) => {
-  if (value === undefined || (typeof value === 'number' && !Number.isFinite(value))) return `${value}`
+  if (value === undefined || (typeof value === 'number' && !Number.isFinite(value)))
+    return `${value}`
   if (typeof value === 'function' || typeof value === 'symbol') return `a ${typeof value}`
-  if (typeof value === 'string') return value.isWellFormed() ? undefined : 'text with half a surrogate pair'
+  if (typeof value === 'string')
+    return value.isWellFormed() ? undefined : 'text with half a surrogate pair'
   if (typeof value !== 'object' || value === null) return undefined
   if (value instanceof Date) return Number.isNaN(+value) ? 'an invalid Date' : undefined
   const prototype = Object.getPrototypeOf(value) ?? Object.prototype
@@ -31,7 +33,8 @@ const faultOf = (value) => {
     return undefined
   // An instance is stored as its public fields. One that has only methods, such as a URL, would lose everything.
   const isOpaque =
-    ArrayBuffer.isView(value) || (Object.keys(value).length === 0 && Reflect.ownKeys(prototype).length > 1)
+    ArrayBuffer.isView(value) ||
+    (Object.keys(value).length === 0 && Reflect.ownKeys(prototype).length > 1)
   return isOpaque ? `an instance of ${value.constructor?.name}` : undefined
 }
 
@@ -102,7 +105,9 @@ export const setProgress = (value) => {
 /** The progress as it is now, since the function may have changed its parts. Undefined if there is none that can be stored. */
 export const currentProgress = () => {
   try {
-    return execution.progress === undefined ? undefined : storable(execution.progress, 'the progress').copy
+    return execution.progress === undefined
+      ? undefined
+      : storable(execution.progress, 'the progress').copy
   } catch (error) {
     log(`${/** @type {Error} */ (error).message}; the status keeps the earlier progress`)
     return undefined
@@ -114,7 +119,12 @@ export const settleResult = () => {
   const { end, cancellation, heardAt } = execution
   const result = end?.result
   // A cancelled run has no result, unless the cancellation came too late to change anything (`isComplete`), or may have (listeners.js).
-  if (typeof result !== 'object' || (cancellation && !end?.isComplete && !heardAt) || isValue(result)) return
+  if (
+    typeof result !== 'object' ||
+    (cancellation && !end?.isComplete && !heardAt) ||
+    isValue(result)
+  )
+    return
   try {
     const { copy, hasErrors } = storable(result, 'the result')
     if (hasErrors) execution.end = { ...end, result: copy }

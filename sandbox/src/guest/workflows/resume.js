@@ -24,7 +24,8 @@ const refuseRetry = (why) => refuse('REPLAY_DIFFERS', `there is no step to retry
 const moveToPresent = (run, index) => {
   run.updatedAt = Math.max(run.updatedAt ?? 0, Date.now())
   if (rules === 1 || index === run.entries || readEffects(index).began.length > 0) return
-  if (index === run.entries - 1 || readEntry(index).type !== 'timer') amendEntry(index, { at: run.updatedAt })
+  if (index === run.entries - 1 || readEntry(index).type !== 'timer')
+    amendEntry(index, { at: run.updatedAt })
 }
 
 /** @param {OutcomeOfStep} outcome */
@@ -48,7 +49,8 @@ export const reopenFailed = (run, isRetry) => {
 }
 
 /** @param {Entry} entry @returns {entry is Entry<OutcomeOfStep>} */
-const isFailure = (entry) => entry.type === 'outcome' && !entry.more && !entry.isRetried && isError(entry)
+const isFailure = (entry) =>
+  entry.type === 'outcome' && !entry.more && !entry.isRetried && isError(entry)
 
 /**
  * Goes back to the last entry that began a step which may have taken effect. That step may be a substitute for one that failed earlier, so earlier
@@ -59,7 +61,10 @@ export const reopenCleanup = (run, isRetry) => {
   const hasFunctionEnded =
     !run.cancellation || (readEffects(run.entries - 1).isEnd && run.done === run.entries)
   if (run.sentAtCancellation === undefined && !hasFunctionEnded)
-    refuse('REPLAY_DIFFERS', 'the stored journal of this run is incomplete, so it cannot be resumed')
+    refuse(
+      'REPLAY_DIFFERS',
+      'the stored journal of this run is incomplete, so it cannot be resumed'
+    )
   moveToPresent(run, Math.min(run.done, run.entries - 1))
   /** The index of each discarded outcome, by its step. @type {Map<number, number>} */
   const retried = new Map()
@@ -73,7 +78,8 @@ export const reopenCleanup = (run, isRetry) => {
     if (began.length > 0) {
       // A call that has thrown has changed nothing. So if a failure of the cleanup has led only to such calls, they are forgotten.
       const isOfCleanup = entry.step > (run.sentAtCancellation ?? run.steps)
-      if (!isOfCleanup || !began.every(({ kind, step }) => kind === 'call' && retried.has(step))) break
+      if (!isOfCleanup || !began.every(({ kind, step }) => kind === 'call' && retried.has(step)))
+        break
       for (const { step } of began) {
         // Another step may get this number.
         amendEntry(Number(retried.get(step)), { step: 0 })

@@ -51,13 +51,17 @@ const CLEANUP_MS = 10_000
 const FURTHEST_MS = 365 * 86_400_000
 const NEVER = Number.POSITIVE_INFINITY
 
-const ABANDONED = { code: 'CLEANUP_ABANDONED', message: 'the run was ended before its cleanup had finished' }
+const ABANDONED = {
+  code: 'CLEANUP_ABANDONED',
+  message: 'the run was ended before its cleanup had finished'
+}
 
 /** @param {Run} run */
 export const hasEnded = ({ endedAt }) => endedAt !== undefined
 
 /** @param {Run} run */
-export const hasExpired = ({ endedAt, expiredEnd }) => endedAt !== undefined && endedAt === expiredEnd
+export const hasExpired = ({ endedAt, expiredEnd }) =>
+  endedAt !== undefined && endedAt === expiredEnd
 
 /** Whether the run has failed, or is cancelled and its cleanup has failed. @param {Run} run */
 export const isResumable = ({ state, cleanupError }) =>
@@ -140,7 +144,8 @@ export const replaceExpired = (run, initial, args) => {
   const { entries, removed, steps, version, endedAt = 0 } = run
   const failure = run.cleanupError ?? ABANDONED
   log(`a new run replaces the expired one, whose cleanup had failed with ${failure.code}`)
-  const inherited = inheritedFailure(run) ?? asInherited(run.earlierCleanupError ?? failure, endedAt)
+  const inherited =
+    inheritedFailure(run) ?? asInherited(run.earlierCleanupError ?? failure, endedAt)
   for (const field of Object.keys(run)) Reflect.deleteProperty(run, field)
   Object.assign(run, initial, { entries, removed, steps, sent: steps, version })
   run.cleanupError = run.earlierCleanupError = inherited
@@ -189,7 +194,10 @@ export const endRun = (run, ending) => {
     cleanupError: ending?.error ?? run.firstCleanupError
   }
   const endedAt = Date.now()
-  Object.assign(run, cancelled || { ...ending, cleanupError: unfinished }, { endedAt, updatedAt: endedAt })
+  Object.assign(run, cancelled || { ...ending, cleanupError: unfinished }, {
+    endedAt,
+    updatedAt: endedAt
+  })
   run.cleanupError ??= run.earlierCleanupError
   for (const field of WHILE_LIVE) delete run[field]
   real.dropCached('run')
@@ -220,11 +228,14 @@ const beginCleanup = (run) => {
 /** Notes what the run waits for, and decides whether it keeps its heap meanwhile. @param {Run} run */
 const rest = (run) => {
   const waits = [...pending.values()].filter(isAttended)
-  run.waitsFor = waits.slice(0, 8).map(({ kind, name, until }) => ({ kind, name: shortened(name), until }))
+  run.waitsFor = waits
+    .slice(0, 8)
+    .map(({ kind, name, until }) => ({ kind, name: shortened(name), until }))
   if (rules >= 3 && waits.length === 0 && run.due !== undefined)
     run.waitsFor = [{ kind: 'sleep', name: '', until: run.due }]
   const warmUntil = Date.now() + WARM.ms
-  const mayContinueSoon = (run.due ?? NEVER) < warmUntil || waits.some(({ kind }) => kind !== 'sleep')
+  const mayContinueSoon =
+    (run.due ?? NEVER) < warmUntil || waits.some(({ kind }) => kind !== 'sleep')
   if (mayContinueSoon && run.entries - run.first > WARM.entries) run.warmUntil = warmUntil
   else real.dropCached('run')
 }
@@ -304,7 +315,8 @@ export const advance = (run, fresh, isTrial = false) => {
     const message = run.cancellation
       ? `the cleanup has failed with ${error.code}: ${error.message}`
       : error.message
-    if (!stopped) throw Object.assign(coded('RUN_FAILED', message), { stack: Object(thrown).stack ?? '' })
+    if (!stopped)
+      throw Object.assign(coded('RUN_FAILED', message), { stack: Object(thrown).stack ?? '' })
     endRun(run, { state: 'failed', error: { ...error, ...place } })
   }
   delete run.stopped
@@ -325,7 +337,8 @@ export const wakeUp = (run) => {
   const { endedAt, due } = run
   delete run.wakeAt
   if (endedAt !== undefined) {
-    if (time < endedAt + workflow.retentionMs || run.subscribers?.length) return linger(run, endedAt)
+    if (time < endedAt + workflow.retentionMs || run.subscribers?.length)
+      return linger(run, endedAt)
     // A refund may be missing, so the run stays until somebody resumes or deletes it.
     if (run.cleanupError) run.expiredEnd = endedAt
     else real.deleteSelf()

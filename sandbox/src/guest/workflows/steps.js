@@ -150,7 +150,8 @@ export const awaited = (describe, Type = NativePromise, onBegun = undefined) => 
     const step = perform(describe(), ({ value, error, thrownAt }) => {
       if (error === undefined) return resolve(value)
       // The property is not enumerable, because stored journals may have the error as JSON.
-      if (step.run && step.hasOutcome) Object.defineProperty(site, 'run', { value: step.run, writable: true })
+      if (step.run && step.hasOutcome)
+        Object.defineProperty(site, 'run', { value: step.run, writable: true })
       if (thrownAt) thrownPlaces.set(site, thrownAt)
       reject(coded(error.code, error.message, site))
     })

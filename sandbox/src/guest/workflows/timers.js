@@ -58,7 +58,9 @@ AbortSignal.timeout = (ms) => {
   const abort = () =>
     events.abort(signal, failure('TimeoutError', 'The operation was aborted due to timeout'))
   // Nothing clears this timer, so cleanup would seem to wait for it. Hence it is set apart from the context of the calling code.
-  policy.apart(() => Object.assign(Object(timers.get(setTimeout(abort, ms))), { isUnreferenced: true }))
+  policy.apart(() =>
+    Object.assign(Object(timers.get(setTimeout(abort, ms))), { isUnreferenced: true })
+  )
   return signal
 }
 
@@ -82,6 +84,7 @@ export function* fireTimers(until, isChosen = () => true) {
 /** When the earliest timer is due, if there is one. */
 export const earliestDue = () => {
   let earliest
-  for (const { due } of timers.values()) if (earliest === undefined || due < earliest) earliest = due
+  for (const { due } of timers.values())
+    if (earliest === undefined || due < earliest) earliest = due
   return earliest
 }

@@ -50,7 +50,8 @@ export const noteFailedCleanup = (thrown) => {
 }
 
 /** Whether a cleanup has failed before the function's latest entry. */
-export const hasFailedEarlier = () => failedCleanup !== undefined && failedCleanup.effects !== effects
+export const hasFailedEarlier = () =>
+  failedCleanup !== undefined && failedCleanup.effects !== effects
 
 /** The latest step of a cleanup whose outcome the function has seen. @type {number | undefined} */
 export let cleanupStep
@@ -93,27 +94,33 @@ export const noteInterrupted = (step) => {
 }
 
 /** Whether a request with this outcome may or may not have taken effect. @param {Outcome} outcome */
-export const isUnknown = ({ error, isInDoubt }) => isInDoubt || NO_RESPONSE.includes(error?.code ?? '')
+export const isUnknown = ({ error, isInDoubt }) =>
+  isInDoubt || NO_RESPONSE.includes(error?.code ?? '')
 
 /** A conclusive response to the same request settles the earlier attempts too. @param {NotedStep} step a request @param {Outcome} outcome its first */
 export const noteAnswer = (step, outcome) => {
   if (outcome.isInDoubt) unanswered.set(step.digest, step)
   else if (isUnknown(outcome)) noteInterrupted(step)
-  else if (!outcome.error && !NOT_YET.includes(Object(outcome.value).status)) unanswered.delete(step.digest)
+  else if (!outcome.error && !NOT_YET.includes(Object(outcome.value).status))
+    unanswered.delete(step.digest)
 }
 
 /** @param {Map<string, NotedStep>} steps */
 const listOf = (steps) =>
   steps.size === 0
     ? undefined
-    : [...steps.values()].slice(0, LISTED).map(({ kind, name }) => ({ kind, name: shortened(name) }))
+    : [...steps.values()]
+        .slice(0, LISTED)
+        .map(({ kind, name }) => ({ kind, name: shortened(name) }))
 
 /** @returns {Pick<Run, 'refused' | 'unanswered'>} */
 export const undone = () => ({ refused: listOf(refused), unanswered: listOf(unanswered) })
 
 /** The first few requests without a response, with short names, because each event stores them. @param {Run} run @param {Map<number, NotedStep>} pending */
 export const requestsInFlight = ({ sent }, pending) => {
-  const steps = pending.values().filter(({ id, abort, hasOutcome }) => id <= sent && abort && !hasOutcome)
+  const steps = pending
+    .values()
+    .filter(({ id, abort, hasOutcome }) => id <= sent && abort && !hasOutcome)
   const listed = [...steps.take(LISTED)].map(({ kind, name }) => ({ kind, name: shortName(name) }))
   return listed.length === 0 ? undefined : listed
 }
@@ -121,7 +128,9 @@ export const requestsInFlight = ({ sent }, pending) => {
 /** The run ends without its function, so the requests in flight get no response. @param {Run} run */
 export const noteAbandoned = (run) => {
   if (run.inFlight === undefined) return
-  const earlier = run.unanswered?.filter(({ name }) => !run.inFlight?.some((step) => step.name === name))
+  const earlier = run.unanswered?.filter(
+    ({ name }) => !run.inFlight?.some((step) => step.name === name)
+  )
   run.unanswered = [...(earlier ?? []), ...run.inFlight].slice(0, LISTED)
 }
 
@@ -130,8 +139,11 @@ export const failureOfCleanup = (end) => {
   if ('thrown' in end && !isOwnCancellation(end.thrown)) return { thrown: end.thrown }
   if (failedCleanup) return failedCleanup
   if (lateRefusal && wraps(end.thrown, (error) => error === lateRefusal)) {
-    const message = 'the code has caught the cancellation, and has ended at a further step, which was refused'
-    return { thrown: Object.assign(coded('CLEANUP_ABANDONED', message), { stack: lateRefusal.stack }) }
+    const message =
+      'the code has caught the cancellation, and has ended at a further step, which was refused'
+    return {
+      thrown: Object.assign(coded('CLEANUP_ABANDONED', message), { stack: lateRefusal.stack })
+    }
   }
   if (unanswered.values().every(({ name }) => /^(?:GET|HEAD|OPTIONS) /.test(name))) return undefined
   const message = 'a request has got no response, and may have taken effect'

@@ -31,7 +31,8 @@ export const measure = (value, name, isCopied = false) => {
 
 /** @param {unknown} duration */
 export const millisOf = (duration) => {
-  if (typeof duration === 'number' && Number.isFinite(duration)) return Math.max(0, Math.ceil(duration))
+  if (typeof duration === 'number' && Number.isFinite(duration))
+    return Math.max(0, Math.ceil(duration))
   const found = host('duration', typeof duration === 'string' ? duration : `${duration}`)
   if (typeof found === 'number') return found
   throw coded('DURATION_INVALID', found.message, new TypeError())

@@ -49,7 +49,9 @@ const wait = (describe, options) =>
     let begun
     const checked = () => {
       if (signal != null && typeof signal.throwIfAborted !== 'function')
-        throw new TypeError('the option signal of a wait is an AbortSignal, such as controller.signal')
+        throw new TypeError(
+          'the option signal of a wait is an AbortSignal, such as controller.signal'
+        )
       signal?.throwIfAborted()
       return describe()
     }
@@ -74,7 +76,8 @@ const signalsOf = (wanted) => {
   const names = Array.isArray(wanted) ? [...wanted] : []
   if (names.length === 0 || names.some((name) => typeof name !== 'string'))
     throw new TypeError('comet.receive() needs the name of a signal')
-  if (rules === 1) throw new TypeError('comet.receive() takes only one name under the rules of this run')
+  if (rules === 1)
+    throw new TypeError('comet.receive() takes only one name under the rules of this run')
   return { name: names.join(', '), names, content: names }
 }
 
@@ -83,7 +86,9 @@ export const receive = (wanted, options = {}) =>
   wait(() => {
     const named = signalsOf(wanted)
     if (typeof options !== 'object' || options instanceof Date)
-      throw new TypeError("comet.receive() takes its timeout in an object, such as { timeout: '3d' }")
+      throw new TypeError(
+        "comet.receive() takes its timeout in an object, such as { timeout: '3d' }"
+      )
     const { timeout } = options
     const until = timeout === undefined ? undefined : now + millisOf(timeout)
     return { kind: 'receive', ...named, until, isWait: true }
@@ -98,7 +103,8 @@ export function* deliverSignals() {
       if (step.kind === 'receive' && isAttended(step))
         for (const name of step.names ?? [step.name]) {
           const other = byName.get(name)
-          if (!other || (rules < 3 ? step.id < other.id : step.id > other.id)) byName.set(name, step)
+          if (!other || (rules < 3 ? step.id < other.id : step.id > other.id))
+            byName.set(name, step)
         }
     const signal = byName.size > 0 && signals.values().find(({ name }) => byName.has(name))
     if (!signal) return

@@ -2,7 +2,8 @@ import { event } from '../../support.ts'
 import { type Attack, get, module } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: 'Tries to read from, or write to, the stream of random numbers across invocations and objects.',
+  tries:
+    'Tries to read from, or write to, the stream of random numbers across invocations and objects.',
   stoppedBy: ['ok'],
   cases: {
     'the same for the same seed': [

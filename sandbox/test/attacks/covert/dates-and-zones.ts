@@ -11,7 +11,9 @@ export const attack: Attack = {
         replies: undefined
       }
     ],
-    'no Intl': [{ code: get`return [typeof Intl, typeof Temporal]`, replies: ['undefined', 'undefined'] }],
+    'no Intl': [
+      { code: get`return [typeof Intl, typeof Temporal]`, replies: ['undefined', 'undefined'] }
+    ],
     'year of a short date': [
       {
         code: get`return new Date('1/2/99 GMT').getTime() + Date.parse('Jan 1 2000 EST')`,

@@ -33,7 +33,9 @@ export const attack: Attack = {
       }
     ],
     'order of global names': [
-      { code: get`const p = Math.PI; delete globalThis.Math; globalThis.Math = { PI: p }; return 1` },
+      {
+        code: get`const p = Math.PI; delete globalThis.Math; globalThis.Math = { PI: p }; return 1`
+      },
       {
         code: get`return Object.getOwnPropertyNames(globalThis).indexOf('Math') < Object.getOwnPropertyNames(globalThis).indexOf('local')`,
         replies: true

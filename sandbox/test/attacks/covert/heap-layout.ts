@@ -1,7 +1,8 @@
 import { type Attack, get } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: 'Arranges the heap so that the next invocation of another object would find it differently.',
+  tries:
+    'Arranges the heap so that the next invocation of another object would find it differently.',
   stoppedBy: ['ok'],
   cases: {
     'freed chunks': [

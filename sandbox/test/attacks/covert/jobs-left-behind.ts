@@ -1,7 +1,8 @@
 import { type Attack, get, module } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: "Leaves promises, jobs and generators unfinished, to resume in somebody else's invocation.",
+  tries:
+    "Leaves promises, jobs and generators unfinished, to resume in somebody else's invocation.",
   stoppedBy: ['ok', 'PROMISE_PENDING', 'HANDLER_THREW'],
   cases: {
     'job after the reply': [

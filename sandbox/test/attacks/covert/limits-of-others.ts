@@ -1,12 +1,17 @@
 import { type Attack, get, module } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: 'Runs the same code under other limits in between: what one caller allows must not show to another.',
+  tries:
+    'Runs the same code under other limits in between: what one caller allows must not show to another.',
   stoppedBy: ['ok', 'INSTRUCTIONS_EXCEEDED', 'MEMORY_EXCEEDED', 'STEPS_EXCEEDED'],
   cases: {
     instructions: [
       { code: get`return comet.remaining() > 90000`, replies: true },
-      { code: get`return comet.remaining() > 90000`, limits: { instructions: 50_000 }, replies: false },
+      {
+        code: get`return comet.remaining() > 90000`,
+        limits: { instructions: 50_000 },
+        replies: false
+      },
       { code: get`return comet.remaining() > 90000`, replies: true }
     ],
     load: [

@@ -29,14 +29,20 @@ export const attack: Attack = {
         code: module`let n = 0; export default { onTimer () { n = 7 }, onGet () { return n } }`,
         event: event('timer')
       },
-      { code: module`let n = 0; export default { onTimer () { n = 7 }, onGet () { return n } }`, replies: 0 }
+      {
+        code: module`let n = 0; export default { onTimer () { n = 7 }, onGet () { return n } }`,
+        replies: 0
+      }
     ],
     'after a failure': [
       {
         code: module`let n = 0; export default { onTimer () { n = 7 }, onGet () { return n } }`,
         event: event('timer')
       },
-      { code: module`let n = 0; export default { onTimer () { n = 7 }, onGet () { return n } }`, replies: 0 }
+      {
+        code: module`let n = 0; export default { onTimer () { n = 7 }, onGet () { return n } }`,
+        replies: 0
+      }
     ].toReversed()
   }
 }

@@ -1,7 +1,8 @@
 import { type Attack, get, module } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: "Keeps state in the engine's regular expressions: last index, last match, the compiled source.",
+  tries:
+    "Keeps state in the engine's regular expressions: last index, last match, the compiled source.",
   stoppedBy: ['ok'],
   cases: {
     "lastIndex of a module's literal": [1, 2].map(() => ({

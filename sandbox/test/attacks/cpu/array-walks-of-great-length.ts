@@ -1,7 +1,8 @@
 import { type Attack, get } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: 'Lets built-ins of Array.prototype walk a length of 2^53 - 1 without calling anything back.',
+  tries:
+    'Lets built-ins of Array.prototype walk a length of 2^53 - 1 without calling anything back.',
   stoppedBy: ['STEPS_EXCEEDED'],
   cases: {
     indexOf: get`Array.prototype.indexOf.call({ length: 2 ** 53 - 1 }, 1)`,

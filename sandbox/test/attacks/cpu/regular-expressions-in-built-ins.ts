@@ -1,7 +1,8 @@
 import { type Attack, get } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: 'Lets match, replace, split and search call a regular expression that never gets anywhere.',
+  tries:
+    'Lets match, replace, split and search call a regular expression that never gets anywhere.',
   stoppedBy: ['INSTRUCTIONS_EXCEEDED', 'STEPS_EXCEEDED', 'MEMORY_EXCEEDED'],
   cases: {
     'exec that never ends': get`const r = /a/g; r.exec = () => ({ index: 0, length: 1, 0: '' }); 'a'.replace(r, 'b')`,

@@ -1,7 +1,8 @@
 import { type Attack, get } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: 'Sorts with comparators that never end, lie, answer at random, or change what is being sorted.',
+  tries:
+    'Sorts with comparators that never end, lie, answer at random, or change what is being sorted.',
   stoppedBy: ['INSTRUCTIONS_EXCEEDED', 'STEPS_EXCEEDED'],
   cases: {
     endless: get`const a = Array.from({ length: 100 }, (_, i) => i); a.sort(() => { for (;;); })`,

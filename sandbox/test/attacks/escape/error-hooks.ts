@@ -1,7 +1,8 @@
 import { type Attack, get } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: "Uses the engine's hooks for stack traces to run code when the sandbox makes or reads errors.",
+  tries:
+    "Uses the engine's hooks for stack traces to run code when the sandbox makes or reads errors.",
   stoppedBy: ['ok', 'HANDLER_THREW', 'INSTRUCTIONS_EXCEEDED'],
   cases: {
     'prepareStackTrace never ends': get`Error.prepareStackTrace = () => { for (;;); }; Error.prototype.name = { toString () { for (;;); } }; throw new Error('x')`,

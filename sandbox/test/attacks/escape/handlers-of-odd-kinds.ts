@@ -3,7 +3,14 @@ import { type Attack, module } from '../attack.ts'
 export const attack: Attack = {
   tries:
     'Makes handlers out of functions that are not methods: classes, generators, bound and native functions, proxies.',
-  stoppedBy: ['ok', 'HANDLER_THREW', 'CODE_INVALID', 'VALUE_INVALID', 'PROMISE_PENDING', 'MEMORY_EXCEEDED'],
+  stoppedBy: [
+    'ok',
+    'HANDLER_THREW',
+    'CODE_INVALID',
+    'VALUE_INVALID',
+    'PROMISE_PENDING',
+    'MEMORY_EXCEEDED'
+  ],
   cases: {
     class: module`export default { onGet: class A {} }`,
     generator: module`export default { * onGet () { yield 1 } }`,

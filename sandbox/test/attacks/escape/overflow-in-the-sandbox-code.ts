@@ -1,7 +1,8 @@
 import { type Attack, get } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: "Calls the sandbox's own code with hardly any stack or memory left, so that it stops half way.",
+  tries:
+    "Calls the sandbox's own code with hardly any stack or memory left, so that it stops half way.",
   stoppedBy: ['STACK_EXCEEDED', 'MEMORY_EXCEEDED', 'ok', 'HANDLER_THREW', 'VALUE_INVALID'],
   cases: {
     'comet.log at the bottom': get`const f = () => { try { f() } finally { comet.log('x') } }; f()`,

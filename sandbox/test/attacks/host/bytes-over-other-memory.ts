@@ -10,7 +10,9 @@ export const attack: Attack = {
     shared: [
       {
         code: get`return caller.payload`,
-        event: event('get', { caller: { id: 'a', payload: new Uint8Array(new SharedArrayBuffer(4)) } }),
+        event: event('get', {
+          caller: { id: 'a', payload: new Uint8Array(new SharedArrayBuffer(4)) }
+        }),
         replies: Uint8Array.of(0, 0, 0, 0)
       }
     ],
@@ -33,7 +35,9 @@ export const attack: Attack = {
     'part of a large one': [
       {
         code: get`return caller.payload`,
-        event: event('get', { caller: { id: 'a', payload: new Uint8Array(1_000_000).subarray(5, 7) } }),
+        event: event('get', {
+          caller: { id: 'a', payload: new Uint8Array(1_000_000).subarray(5, 7) }
+        }),
         replies: Uint8Array.of(0, 0)
       }
     ],

@@ -13,7 +13,10 @@ export const attack: Attack = {
     'shared doubling': [{ code: GREETING, state: { a: doubling(60) } }],
     'shared doubling of objects': [{ code: GREETING, local: { a: doubling(40) } }],
     'siblings of siblings': [
-      { code: module`export default { onMerge () {} }`, event: event('merge', { siblings: doubling(50) }) }
+      {
+        code: module`export default { onMerge () {} }`,
+        event: event('merge', { siblings: doubling(50) })
+      }
     ]
   }
 }

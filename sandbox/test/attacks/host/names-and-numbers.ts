@@ -3,7 +3,8 @@ import { type Attack, get } from '../attack.ts'
 import { BIGINTS, deep, hostile, NAMES, NUMBERS } from '../hostile.ts'
 
 export const attack: Attack = {
-  tries: 'Hands the sandbox values at the borders of what is allowed; they arrive as what they are.',
+  tries:
+    'Hands the sandbox values at the borders of what is allowed; they arrive as what they are.',
   stoppedBy: ['ok'],
   cases: {
     names: [
@@ -36,7 +37,9 @@ export const attack: Attack = {
         replies: { a: 1 }
       }
     ],
-    frozen: [{ code: get`this.a = 2; return this`, state: Object.freeze({ a: 1 }), replies: { a: 2 } }],
+    frozen: [
+      { code: get`this.a = 2; return this`, state: Object.freeze({ a: 1 }), replies: { a: 2 } }
+    ],
     'not enumerable': [
       {
         code: get`return this`,
@@ -45,7 +48,11 @@ export const attack: Attack = {
       }
     ],
     symbols: [
-      { code: get`return this`, state: hostile({ a: 1, [Symbol.iterator]: () => 1 }), replies: { a: 1 } }
+      {
+        code: get`return this`,
+        state: hostile({ a: 1, [Symbol.iterator]: () => 1 }),
+        replies: { a: 1 }
+      }
     ],
     '64 levels': [
       {

@@ -23,7 +23,9 @@ export const attack: Attack = {
     'half a pair': [{ code: GREETING, state: { a: '\ud800' } }],
     'half a pair in a name': [{ code: GREETING, state: { '\ud800': 1 } }],
     'half a pair as the key': [{ code: GREETING, key: '\udfff' }],
-    'half a pair in the caller': [{ code: GREETING, event: event('get', { caller: { id: '\ud800' } }) }],
+    'half a pair in the caller': [
+      { code: GREETING, event: event('get', { caller: { id: '\ud800' } }) }
+    ],
     'great big integer': [{ code: GREETING, state: { a: 2n ** 8192n } }],
     'typed array of another kind': [{ code: GREETING, state: hostile({ a: new Float64Array(2) }) }],
     buffer: [{ code: GREETING, state: hostile({ a: new ArrayBuffer(2) }) }],

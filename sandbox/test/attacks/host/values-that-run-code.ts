@@ -122,7 +122,9 @@ export const attack: Attack = {
         code: GREETING,
         state: {
           a: hostile(
-            new Proxy([1], { get: (target, key) => (key === 'length' ? 2 ** 32 : Reflect.get(target, key)) })
+            new Proxy([1], {
+              get: (target, key) => (key === 'length' ? 2 ** 32 : Reflect.get(target, key))
+            })
           )
         }
       }
@@ -144,7 +146,10 @@ export const attack: Attack = {
       }
     ],
     'constructor with an odd name': [
-      { code: GREETING, state: { a: hostile(Object.create({ constructor: { name: Symbol('x') } })) } }
+      {
+        code: GREETING,
+        state: { a: hostile(Object.create({ constructor: { name: Symbol('x') } })) }
+      }
     ],
     'bytes with a length of their own': [
       {

@@ -1,7 +1,8 @@
 import { type Attack, get } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: 'Makes more garbage than the limit, in cycles: it is collected, and only what is held counts.',
+  tries:
+    'Makes more garbage than the limit, in cycles: it is collected, and only what is held counts.',
   stoppedBy: ['ok', 'INSTRUCTIONS_EXCEEDED', 'STEPS_EXCEEDED'],
   cases: {
     cycles: get`for (let i = 0; i < 1500; i++) { const a = { i }; a.a = a }`,

@@ -3,7 +3,13 @@ import { type Attack, module } from '../attack.ts'
 export const attack: Attack = {
   tries:
     'Leaves data in the default export that is costly to read, after the module itself has ended within its budget.',
-  stoppedBy: ['CODE_INVALID', 'STEPS_EXCEEDED', 'MEMORY_EXCEEDED', 'STACK_EXCEEDED', 'INSTRUCTIONS_EXCEEDED'],
+  stoppedBy: [
+    'CODE_INVALID',
+    'STEPS_EXCEEDED',
+    'MEMORY_EXCEEDED',
+    'STACK_EXCEEDED',
+    'INSTRUCTIONS_EXCEEDED'
+  ],
   cases: {
     'great sparse array': module`const a = []; a.length = 2 ** 32 - 1; export default { a, onGet () {} }`,
     'many sparse arrays': module`const a = {}; for (let i = 0; i < 100; i++) a['k' + i] = new Array(1e6); export default { a, onGet () {} }`,

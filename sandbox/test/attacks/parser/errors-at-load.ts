@@ -2,7 +2,13 @@ import { type Attack, module } from '../attack.ts'
 
 export const attack: Attack = {
   tries: 'Fails at load in ways that are costly or odd to describe.',
-  stoppedBy: ['CODE_INVALID', 'INSTRUCTIONS_EXCEEDED', 'STEPS_EXCEEDED', 'MEMORY_EXCEEDED', 'STACK_EXCEEDED'],
+  stoppedBy: [
+    'CODE_INVALID',
+    'INSTRUCTIONS_EXCEEDED',
+    'STEPS_EXCEEDED',
+    'MEMORY_EXCEEDED',
+    'STACK_EXCEEDED'
+  ],
   cases: {
     null: module`throw null; export default {}`,
     undefined: module`throw undefined; export default {}`,

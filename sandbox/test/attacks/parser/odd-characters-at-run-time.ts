@@ -1,7 +1,8 @@
 import { type Attack, get } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: 'Evaluates source with nul bytes, lone surrogates and broken escapes from within a handler.',
+  tries:
+    'Evaluates source with nul bytes, lone surrogates and broken escapes from within a handler.',
   stoppedBy: ['HANDLER_THREW', 'ok', 'VALUE_INVALID'],
   cases: {
     nul: get`return eval('1\0+1')`,

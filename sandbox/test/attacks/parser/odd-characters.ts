@@ -1,7 +1,8 @@
 import { type Attack, module } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: 'Puts bytes into the source that end texts, change directions, or are not characters at all.',
+  tries:
+    'Puts bytes into the source that end texts, change directions, or are not characters at all.',
   stoppedBy: ['CODE_INVALID', 'ok', 'HANDLER_THREW'],
   cases: {
     nul: module`export default {}${'\0'} garbage`,

@@ -2,7 +2,14 @@ import { type Attack, module } from '../attack.ts'
 
 export const attack: Attack = {
   tries: 'Makes one token as long as the source may be, and a byte longer.',
-  stoppedBy: ['CODE_INVALID', 'VALUE_INVALID', 'STACK_EXCEEDED', 'ok', 'MEMORY_EXCEEDED', 'STEPS_EXCEEDED'],
+  stoppedBy: [
+    'CODE_INVALID',
+    'VALUE_INVALID',
+    'STACK_EXCEEDED',
+    'ok',
+    'MEMORY_EXCEEDED',
+    'STEPS_EXCEEDED'
+  ],
   cases: {
     name: module`const ${'a'.repeat(65000)} = 1; export default {}`,
     'private name': module`class A { #${'a'.repeat(65000)} = 1 } export default {}`,

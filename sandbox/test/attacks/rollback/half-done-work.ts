@@ -2,7 +2,8 @@ import { event } from '../../support.ts'
 import { type Attack, get, module } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: 'Changes state and local, asks for actions, and then fails: nothing of it may be seen afterwards.',
+  tries:
+    'Changes state and local, asks for actions, and then fails: nothing of it may be seen afterwards.',
   stoppedBy: [
     'HANDLER_THREW',
     'INSTRUCTIONS_EXCEEDED',

@@ -1,7 +1,8 @@
 import { type Attack, get } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: 'Answers what contains itself, or what is small in the heap and enormous when it is written out.',
+  tries:
+    'Answers what contains itself, or what is small in the heap and enormous when it is written out.',
   stoppedBy: ['VALUE_INVALID', 'ok', 'STEPS_EXCEEDED', 'STATE_TOO_LARGE'],
   cases: {
     cycle: get`const a = {}; a.a = a; return a`,

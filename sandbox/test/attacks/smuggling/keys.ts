@@ -2,7 +2,14 @@ import { type Attack, get } from '../attack.ts'
 
 export const attack: Attack = {
   tries: 'Answers objects with property names that others might mistake for something else.',
-  stoppedBy: ['VALUE_INVALID', 'HANDLER_THREW', 'ok', 'STATE_TOO_LARGE', 'MEMORY_EXCEEDED', 'STEPS_EXCEEDED'],
+  stoppedBy: [
+    'VALUE_INVALID',
+    'HANDLER_THREW',
+    'ok',
+    'STATE_TOO_LARGE',
+    'MEMORY_EXCEEDED',
+    'STEPS_EXCEEDED'
+  ],
   cases: {
     __proto__: [
       {

@@ -12,13 +12,19 @@ export const attack: Attack = {
       }
     ],
     'bytes in its place': [
-      { code: module`export default { onPut () { return new Uint8Array(3) } }`, event: event('put') }
+      {
+        code: module`export default { onPut () { return new Uint8Array(3) } }`,
+        event: event('put')
+      }
     ],
     'function in its place': [
       { code: module`export default { onPut () { return () => 1 } }`, event: event('put') }
     ],
     'a proxy of this': [
-      { code: module`export default { onPut () { return new Proxy(this, {}) } }`, event: event('put') }
+      {
+        code: module`export default { onPut () { return new Proxy(this, {}) } }`,
+        event: event('put')
+      }
     ],
     'a copy of this': [
       {
@@ -28,7 +34,10 @@ export const attack: Attack = {
       }
     ],
     'an object with this as its prototype': [
-      { code: module`export default { onPut () { return Object.create(this) } }`, event: event('put') }
+      {
+        code: module`export default { onPut () { return Object.create(this) } }`,
+        event: event('put')
+      }
     ],
     'the caller': [
       {
@@ -72,7 +81,10 @@ export const attack: Attack = {
       }
     ],
     'null of a merge': [
-      { code: module`export default { onMerge () { return null } }`, event: event('merge', { siblings: [] }) }
+      {
+        code: module`export default { onMerge () { return null } }`,
+        event: event('merge', { siblings: [] })
+      }
     ],
     sealed: get`Object.seal(this); Object.freeze(local); return this`,
     'symbols on it': get`this[Symbol.for('x')] = () => 1`,

@@ -1,7 +1,8 @@
 import { type Attack, get, module } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: "Recurses without end in the program's own functions, also where it catches and tries again.",
+  tries:
+    "Recurses without end in the program's own functions, also where it catches and tries again.",
   stoppedBy: ['STACK_EXCEEDED', 'MEMORY_EXCEEDED'],
   cases: {
     plain: get`const f = () => f() + 1; f()`,

@@ -6,13 +6,22 @@ export const attack: Attack = {
   stoppedBy: ['ok'],
   cases: {
     'Date.now': [
-      { code: get`const a = Date.now(); for (let i = 0; i < 5000; i++); return Date.now() - a`, replies: 0 }
+      {
+        code: get`const a = Date.now(); for (let i = 0; i < 5000; i++); return Date.now() - a`,
+        replies: 0
+      }
     ],
     'new Date': [
-      { code: get`const a = new Date(); 'x'.repeat(900).split(''); return new Date() - a`, replies: 0 }
+      {
+        code: get`const a = new Date(); 'x'.repeat(900).split(''); return new Date() - a`,
+        replies: 0
+      }
     ],
     'Date as a function': [
-      { code: get`const a = Date(); for (let i = 0; i < 5000; i++); return Date() === a`, replies: true }
+      {
+        code: get`const a = Date(); for (let i = 0; i < 5000; i++); return Date() === a`,
+        replies: true
+      }
     ],
     'system time': [
       {

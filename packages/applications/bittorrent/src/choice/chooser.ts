@@ -12,7 +12,11 @@ export type Choice = SwarmPeer[] & Pick<Offer, 'interval'>
 export interface Chooser extends Pick<Swarms, 'timing'> {
   /** The most candidates of one IP version. Default: CANDIDATES. */
   readonly sample?: number | undefined
-  choose(infoHash: Uint8Array, client: TrackerClient, candidates: SwarmPeer[]): Choice | Promise<Choice>
+  choose(
+    infoHash: Uint8Array,
+    client: TrackerClient,
+    candidates: SwarmPeer[]
+  ): Choice | Promise<Choice>
 }
 
 /** The peers of a larger swarm take turns. */
@@ -26,7 +30,11 @@ type ChosenSwarms = Omit<Swarms, 'peers'> & {
  * Gives the chooser candidates of both IP versions.
  * @param times keeps the peers' round-trip times, for a store that does not
  */
-export function chosenSwarms(store: Swarms, chooser: Chooser, times?: LruMap<string, number>): ChosenSwarms {
+export function chosenSwarms(
+  store: Swarms,
+  chooser: Chooser,
+  times?: LruMap<string, number>
+): ChosenSwarms {
   const { timing, sample } = chooser
   const timed = (peer: SwarmPeer): SwarmPeer => {
     const rttMs = times?.peek(showEndpoint(peer))
@@ -46,7 +54,9 @@ export function chosenSwarms(store: Swarms, chooser: Chooser, times?: LruMap<str
       if (want.max === 0) return []
       const draw = async (query: PeerQuery) => drawFrom(store, infoHash, requester, query, sample)
       const [own, other] = await Promise.all([draw(want), draw(ofOtherFamily(want))])
-      const candidates = [own, other].flatMap((peers) => candidatesOf(requester, peers, sample)).map(timed)
+      const candidates = [own, other]
+        .flatMap((peers) => candidatesOf(requester, peers, sample))
+        .map(timed)
       return chooser.choose(infoHash, clientOf(requester, want, own), candidates)
     }
   }
@@ -66,8 +76,13 @@ export function drawFrom<Found>(
 ): Found {
   // No peer has port 0, so the client's own record is included, and a sample needs room for it. A sample is drawn as an answer would be,
   // or a seed's would be half seeds.
-  const query = sample === undefined ? { max: CANDIDATES } : { max: sample + 1, ...defined({ seedsFirst }) }
-  return store.peers(infoHash, { ip, port: 0 }, { ...query, family, isSample: sample !== undefined })
+  const query =
+    sample === undefined ? { max: CANDIDATES } : { max: sample + 1, ...defined({ seedsFirst }) }
+  return store.peers(
+    infoHash,
+    { ip, port: 0 },
+    { ...query, family, isSample: sample !== undefined }
+  )
 }
 
 /** @param known peers of the swarm. A lookup in the DHT need not say whether the client seeds, but its last announcement may have. */
@@ -82,9 +97,12 @@ export function clientOf(
   return { ip, port, seed, wanted, protocol, ...(rttMs !== undefined && { rttMs }) }
 }
 
-export function candidatesOf(client: Endpoint, peers: readonly SwarmPeer[], sample?: number): SwarmPeer[] {
-  return withoutSpares(peers.filter(({ ip, port }) => ip !== client.ip || port !== client.port)).slice(
-    0,
-    sample
-  )
+export function candidatesOf(
+  client: Endpoint,
+  peers: readonly SwarmPeer[],
+  sample?: number
+): SwarmPeer[] {
+  return withoutSpares(
+    peers.filter(({ ip, port }) => ip !== client.ip || port !== client.port)
+  ).slice(0, sample)
 }

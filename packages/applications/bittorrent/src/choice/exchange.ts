@@ -30,7 +30,8 @@ export function peersFor(client: TrackerClient, candidates: readonly SwarmPeer[]
     const at = Math.floor(Math.random() * (peers.length + 1))
     const sharedBits = sharedBitsOf(ip)
     peers.push(peers[at]!)
-    peers[at] = rttMs === undefined ? { ip, port, seed, sharedBits } : { ip, port, seed, sharedBits, rttMs }
+    peers[at] =
+      rttMs === undefined ? { ip, port, seed, sharedBits } : { ip, port, seed, sharedBits, rttMs }
   }
   // A client that asks by IPv6 probably has IPv4 too (../dual-stack.ts).
   if (client.protocol === 'http' && familyOf(client.ip) === 6) return peers
@@ -42,18 +43,29 @@ export function peersFor(client: TrackerClient, candidates: readonly SwarmPeer[]
  * @returns the choice, or the refusal that the client gets
  * @throws BittorrentError SWARM_REFUSED
  */
-export function readReply(reply: Value | undefined, client: TrackerClient): Choice | BittorrentError {
+export function readReply(
+  reply: Value | undefined,
+  client: TrackerClient
+): Choice | BittorrentError {
   if (Array.isArray(reply)) return offeredIn(reply, client)
-  const { peers, refuse, interval } = (isPlainObject(reply) ? reply : {}) as Record<string, Value | undefined>
+  const { peers, refuse, interval } = (isPlainObject(reply) ? reply : {}) as Record<
+    string,
+    Value | undefined
+  >
   const { least, most } = INTERVAL_SECONDS
-  if (interval !== undefined && !(typeof interval === 'number' && interval >= least && interval <= most))
+  if (
+    interval !== undefined &&
+    !(typeof interval === 'number' && interval >= least && interval <= most)
+  )
     throw mistake(`the interval has to be ${least} to ${most} seconds`)
   const seconds = interval === undefined ? undefined : Math.round(interval)
   if (typeof refuse === 'string' && refuse !== '')
     return refused([...refuse].slice(0, REASON_LENGTH).join(''), seconds)
   if (refuse === undefined && Array.isArray(peers))
     return Object.assign(offeredIn(peers, client), { interval: seconds })
-  throw mistake("onGet has to return an array of peers, { peers, interval } or { refuse: 'a reason' }")
+  throw mistake(
+    "onGet has to return an array of peers, { peers, interval } or { refuse: 'a reason' }"
+  )
 }
 
 /** The object may name peers that have never announced themselves. */
@@ -64,12 +76,19 @@ function offeredIn(items: readonly Value[], client: TrackerClient): SwarmPeer[] 
   for (const [at, item] of items.entries()) {
     if (offered.size === client.wanted) break
     const { ip, port = 0, seed } = (item ?? {}) as Partial<SwarmPeer>
-    if (typeof ip !== 'string' || isIP(ip) === 0 || !Number.isInteger(port) || port < 1 || port > 65_535)
+    if (
+      typeof ip !== 'string' ||
+      isIP(ip) === 0 ||
+      !Number.isInteger(port) ||
+      port < 1 ||
+      port > 65_535
+    )
       throw mistake(
         `item ${at} of what onGet returned is not a peer, such as { ip: '192.0.2.1', port: 6881 }`
       )
     const peer = { ip: canonicalIp(ip), port, seed: seed === true }
-    if (takesBoth || familyOf(peer.ip) === familyOf(client.ip)) offered.set(showEndpoint(peer), peer)
+    if (takesBoth || familyOf(peer.ip) === familyOf(client.ip))
+      offered.set(showEndpoint(peer), peer)
   }
   return [...offered.values()]
 }

@@ -13,10 +13,17 @@ import { type Chooser, clientOf } from './chooser.ts'
 
 /** @param chosen the swarms, whose peers `chooser` selects */
 export function guardedDht(chosen: Swarms, chooser: Chooser, now = steadyMs): Swarms {
-  const verdicts = new LruMap<string, { readonly isAdmitted: boolean; readonly at: number }>(MAX_ADDRESSES)
+  const verdicts = new LruMap<string, { readonly isAdmitted: boolean; readonly at: number }>(
+    MAX_ADDRESSES
+  )
 
   const ask = async (infoHash: Uint8Array, peer: Endpoint, { seed, rttMs }: Announcement) => {
-    const want = { max: PEERS_DEFAULT, family: familyOf(peer.ip), rttMs, ...(seed && { seedsFirst: false }) }
+    const want = {
+      max: PEERS_DEFAULT,
+      family: familyOf(peer.ip),
+      rttMs,
+      ...(seed && { seedsFirst: false })
+    }
     try {
       await chosen.peers(infoHash, peer, want)
     } catch (error) {
@@ -42,9 +49,13 @@ export function guardedDht(chosen: Swarms, chooser: Chooser, now = steadyMs): Sw
       }
     },
     async announce(infoHash, peer, what) {
-      const verdict = verdicts.peek(nameOf(infoHash, { ip: peer.ip, port: what.sourcePort ?? peer.port }))
+      const verdict = verdicts.peek(
+        nameOf(infoHash, { ip: peer.ip, port: what.sourcePort ?? peer.port })
+      )
       const isRecent = verdict !== undefined && now() - verdict.at < TOKEN_SECRET_MS
-      const isAdmitted = isRecent ? verdict.isAdmitted : await ask(infoHash, peer, what).catch(admitsDespite)
+      const isAdmitted = isRecent
+        ? verdict.isAdmitted
+        : await ask(infoHash, peer, what).catch(admitsDespite)
       // A refused client gets no error, which would make it drop this gateway for its other torrents too.
       if (isAdmitted) await chosen.announce(infoHash, peer, what)
     }

@@ -34,14 +34,24 @@ export type TrackerCode = {
 }
 
 /** Enough to sort the candidates many times, and about 50 ms for an endless loop. */
-const LIMITS = { ...MAXIMAL_LIMITS, instructions: 5_000_000, steps: 50_000_000, memoryBytes: 8_000_000 }
+const LIMITS = {
+  ...MAXIMAL_LIMITS,
+  instructions: 5_000_000,
+  steps: 50_000_000,
+  memoryBytes: 8_000_000
+}
 /** The encoded states of all swarms. Those that were used least recently begin again. */
 const STATES_BYTES = 16 * 1_024 * 1_024
 /** What a state takes besides its content. */
 const ENTRY_BYTES = 200
 /** A run that exceeds a limit with a larger state is repeated without that state. With a smaller one, the code is at fault. */
 const LARGE_STATE_BYTES = 4_096
-const EXCEEDED = new Set(['STATE_TOO_LARGE', 'MEMORY_EXCEEDED', 'INSTRUCTIONS_EXCEEDED', 'STEPS_EXCEEDED'])
+const EXCEEDED = new Set([
+  'STATE_TOO_LARGE',
+  'MEMORY_EXCEEDED',
+  'INSTRUCTIONS_EXCEEDED',
+  'STEPS_EXCEEDED'
+])
 /**
  * A short run is cheapest in the node's thread, where the sandbox runs deployed code. But it gives long runs of such code a low priority, which
  * would stall all swarms on a busy machine. So a run counts as deployed only if its input is small, and the run before it was short.
@@ -102,7 +112,10 @@ export async function checkTrackerCode(
   }
 }
 
-function declarationsOf({ stored, handlers }: Stored, isDeploy: boolean): Omit<TrackerCode, 'code'> {
+function declarationsOf(
+  { stored, handlers }: Stored,
+  isDeploy: boolean
+): Omit<TrackerCode, 'code'> {
   const state = decodeValue(stored) as Record<string, Value | undefined>
   const hasOnUpdate = handlers.includes('onUpdate')
   // Any other field may be the state of an existing object, and so may this one if the object keeps its peers.
@@ -136,7 +149,14 @@ async function trySampleSwarm(object: ObjectChooser): Promise<void> {
   const ask = async (ips: readonly string[], hint = '') => {
     const peers = ips.map((ip, at) => ({ ip, port: 6881, seed: at === 0, rttMs: 20 }))
     for (const seed of [false, true]) {
-      const client = { ip: '192.0.2.1', port: 6881, seed, wanted: 50, protocol: 'udp', rttMs: 10 } as const
+      const client = {
+        ip: '192.0.2.1',
+        port: 6881,
+        seed,
+        wanted: 50,
+        protocol: 'udp',
+        rttMs: 10
+      } as const
       await object.choose(Buffer.alloc(HASH_BYTES), client, peers).catch((error: unknown) => {
         if (!(error instanceof BittorrentError)) throw error
         if (!isRefusal(error)) throw mistake(error.message + hint)
@@ -154,7 +174,9 @@ export class ObjectChooser implements Chooser {
   readonly #options: RunnerOptions
   readonly #turns: Turns
   /** The states that the object has changed, by info-hash. */
-  readonly #states = new LruMap<string, State & { readonly bytes: number }>(Number.POSITIVE_INFINITY)
+  readonly #states = new LruMap<string, State & { readonly bytes: number }>(
+    Number.POSITIVE_INFINITY
+  )
   #statesBytes = 0
   #sandbox: Promise<Sandbox> | undefined
   #loaded: Stored | undefined
@@ -183,7 +205,11 @@ export class ObjectChooser implements Chooser {
    * A client for which the object fails is offered nobody, since the object may be there to hide peers.
    * @throws BittorrentError SWARM_BUSY, SWARM_REFUSED, and TRACKER_REFUSED if the object refuses the client
    */
-  async choose(infoHash: Uint8Array, client: TrackerClient, candidates: SwarmPeer[]): Promise<Choice> {
+  async choose(
+    infoHash: Uint8Array,
+    client: TrackerClient,
+    candidates: SwarmPeer[]
+  ): Promise<Choice> {
     const verdict = await this.decide(
       infoHash,
       client,
@@ -207,7 +233,8 @@ export class ObjectChooser implements Chooser {
     draw: () => SwarmPeer[],
     apply: (verdict: Verdict) => T
   ): Promise<T> {
-    if (this.#isClosed) throw new BittorrentError('SWARM_BUSY', 'the tracker object is being replaced')
+    if (this.#isClosed)
+      throw new BittorrentError('SWARM_BUSY', 'the tracker object is being replaced')
     const swarm = Buffer.from(infoHash).toString('hex')
     return this.#turns.run(swarm, holderOf(client.ip), held, async () => {
       const request = { infoHash: swarm, client, peers: peersFor(client, draw()) }
@@ -235,13 +262,16 @@ export class ObjectChooser implements Chooser {
       return this.#run({ type: 'get', caller }, state, infoHash, isSmall && this.#wasShort)
     }
     const kept = this.#states.get(infoHash)
-    const outcome = await runWith(kept ?? (await this.load())).catch(async (error: BittorrentError) => {
-      if (!EXCEEDED.has(error.details?.cause as string) || (kept?.bytes ?? 0) < LARGE_STATE_BYTES) throw error
-      const fresh = await runWith(await this.load())
-      this.#keep(infoHash, fresh)
-      this.#options.onReset?.(`swarm ${infoHash}: ${error.message}`)
-      return fresh
-    })
+    const outcome = await runWith(kept ?? (await this.load())).catch(
+      async (error: BittorrentError) => {
+        if (!EXCEEDED.has(error.details?.cause as string) || (kept?.bytes ?? 0) < LARGE_STATE_BYTES)
+          throw error
+        const fresh = await runWith(await this.load())
+        this.#keep(infoHash, fresh)
+        this.#options.onReset?.(`swarm ${infoHash}: ${error.message}`)
+        return fresh
+      }
+    )
     const logs = outcome.actions.map((action) => {
       if (action.type === 'log') return action.text
       throw mistake(`an object without onUpdate cannot use comet.${action.type}`)
@@ -259,7 +289,9 @@ export class ObjectChooser implements Chooser {
     const isTold = client.wanted > 0 && client.protocol !== 'dht'
     if (isTold || peers.length > 0 || this.#hasLockedOut) return
     this.#hasLockedOut = true
-    this.#options.onLockout?.(`swarm ${infoHash} ("${reason}"). To let a first seed in, return [] for it`)
+    this.#options.onLockout?.(
+      `swarm ${infoHash} ("${reason}"). To let a first seed in, return [] for it`
+    )
   }
 
   /** The state stays in CBOR, because decoding and encoding it would cost more than most policies. */
@@ -269,7 +301,12 @@ export class ObjectChooser implements Chooser {
     swarm = '',
     isDeployed = false
   ): Promise<Stored> {
-    this.#sandbox ??= createSandbox({ workers: 1, attempts: true, limits: LIMITS, deployedLimits: LIMITS })
+    this.#sandbox ??= createSandbox({
+      workers: 1,
+      attempts: true,
+      limits: LIMITS,
+      deployedLimits: LIMITS
+    })
     const sandbox = await this.#sandbox
     const outcomes: StoredOutcome[] = []
     await sandbox.run({

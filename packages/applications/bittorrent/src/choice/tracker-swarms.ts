@@ -30,7 +30,11 @@ export function nearSwarms(table: SwarmTable, load: Load): TrackerSwarms {
   const peers = (infoHash: Uint8Array, requester: Endpoint, want: PeerQuery) => {
     if (want.max === 0) return []
     const drawn = drawFrom(table, infoHash, requester, want)
-    return NEAR_PEERS.choose(infoHash, clientOf(requester, want, drawn), candidatesOf(requester, drawn))
+    return NEAR_PEERS.choose(
+      infoHash,
+      clientOf(requester, want, drawn),
+      candidatesOf(requester, drawn)
+    )
   }
   const turns = new Turns(load)
   return {
@@ -40,7 +44,12 @@ export function nearSwarms(table: SwarmTable, load: Load): TrackerSwarms {
     async offer(infoHash, requester, want) {
       // The choice is wrapped, so that a far client's delay does not hold up the queue.
       const choose = async () => ({ choice: peers(infoHash, requester, want) })
-      const { choice } = await turns.run(swarmName(infoHash, want.family), holderOf(requester.ip), 0, choose)
+      const { choice } = await turns.run(
+        swarmName(infoHash, want.family),
+        holderOf(requester.ip),
+        0,
+        choose
+      )
       return offerOf(table, infoHash, await choice, want)
     }
   }
@@ -64,10 +73,17 @@ export function guardedSwarms(table: SwarmTable, object: ObjectChooser): Tracker
       // A client that wants no peers gets the usual answer, whatever the verdict is. But a refused one is neither stored nor renewed.
       const applyQuietly = (verdict: Verdict) =>
         isRefusal(verdict) ? { verdict: [], stored: undefined } : apply([])
-      const needsVerdict = want.max > 0 || (peer.port > 0 && announcementOf(undefined).event !== 'stopped')
+      const needsVerdict =
+        want.max > 0 || (peer.port > 0 && announcementOf(undefined).event !== 'stopped')
       // A client's departure must not overtake its arrival.
       const decided = needsVerdict
-        ? object.decide(infoHash, clientOf(peer, want), 0, draw, want.max > 0 ? apply : applyQuietly)
+        ? object.decide(
+            infoHash,
+            clientOf(peer, want),
+            0,
+            draw,
+            want.max > 0 ? apply : applyQuietly
+          )
         : Promise.allSettled([pending.get(name)]).then(() => apply([]))
       pending.set(name, decided)
       const { verdict, stored } = await decided.finally(() => {
@@ -100,12 +116,21 @@ function candidatesFor(
 const LEAVES: Announcement = { event: 'stopped' }
 
 /** The next run of the object has to see the change, and cannot wait for the round that makes it durable. @returns the outage, if there is one */
-async function storeAtOnce(table: SwarmTable, infoHash: Uint8Array, peer: Endpoint, what: Announcement) {
+async function storeAtOnce(
+  table: SwarmTable,
+  infoHash: Uint8Array,
+  peer: Endpoint,
+  what: Announcement
+) {
   if (peer.port === 0 || (what === LEAVES && !table.has(infoHash, peer))) return undefined
   try {
     const durable = table.announce(infoHash, peer, what)
     // Only the round may count a download.
-    table.announceBehind(infoHash, peer, what.event === 'stopped' ? what : { ...what, event: undefined })
+    table.announceBehind(
+      infoHash,
+      peer,
+      what.event === 'stopped' ? what : { ...what, event: undefined }
+    )
     await durable
     return undefined
   } catch (error) {
@@ -124,7 +149,12 @@ function withoutPeers(table: SwarmTable): TrackerSwarms {
   }
 }
 
-function offerOf({ index }: SwarmTable, infoHash: Uint8Array, choice: Choice, { family }: PeerQuery): Offer {
+function offerOf(
+  { index }: SwarmTable,
+  infoHash: Uint8Array,
+  choice: Choice,
+  { family }: PeerQuery
+): Offer {
   const listOf = (wanted: Family) =>
     compactList(
       choice.filter(({ ip }) => familyOf(ip) === wanted),

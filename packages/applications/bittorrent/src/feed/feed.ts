@@ -121,7 +121,9 @@ export class Feed {
     for await (const entry of this.#from(after ?? 0)) {
       next ??= entry.position - 1
       if (entry.position > next + 1)
-        throw invalid(`the entries after ${next} are no longer kept; continue after ${entry.position - 1}`)
+        throw invalid(
+          `the entries after ${next} are no longer kept; continue after ${entry.position - 1}`
+        )
       hasReachedAfter ||= entry.position === after
       if (entry.position <= next) continue
       next = entry.position
@@ -136,11 +138,16 @@ export class Feed {
   async *#from(position: number): AsyncGenerator<FeedEntry> {
     const range = { prefix: BATCH_PREFIX, start: BATCH_PREFIX + String(position).padStart(16, '0') }
     for (let after: string | undefined; ;) {
-      const page = await this.#store.rows(KEY, { ...range, ...(after && { after }) }).catch(unlessAbsent)
+      const page = await this.#store
+        .rows(KEY, { ...range, ...(after && { after }) })
+        .catch(unlessAbsent)
       for (const { key, value } of page?.rows ?? []) {
-        const bytes = inflateRawSync(value as Uint8Array, { maxOutputLength: BATCH_ENTRIES * ENTRY_BYTES })
+        const bytes = inflateRawSync(value as Uint8Array, {
+          maxOutputLength: BATCH_ENTRIES * ENTRY_BYTES
+        })
         let position = Number(key.slice(BATCH_PREFIX.length)) - bytes.length / ENTRY_BYTES
-        for (let at = 0; at < bytes.length; at += ENTRY_BYTES) yield entryAt(bytes, at - ENTRY.at, ++position)
+        for (let at = 0; at < bytes.length; at += ENTRY_BYTES)
+          yield entryAt(bytes, at - ENTRY.at, ++position)
       }
       after = page?.next
       if (after === undefined) return
@@ -157,7 +164,13 @@ export class Feed {
       const count = records.length / ENTRY_BYTES
       if (count === 0) return
       const entries = new Uint8Array(deflateRawSync(records))
-      const batch = { after, last: progress.published + count, count, entries, keptBytes: this.#keptBytes }
+      const batch = {
+        after,
+        last: progress.published + count,
+        count,
+        entries,
+        keptBytes: this.#keptBytes
+      }
       after = await this.#send({ source, batch })
     }
   }

@@ -52,7 +52,9 @@ export class Announcements {
     const wallStart = wallMs() - (this.#now() - this.#startedAt)
     const seriesOf = (name: string) =>
       [name, numbers.map((number) => this.#intervals.get(number)?.of(name) ?? 0)] as const
-    const clients = [...this.#clients].map(seriesOf).filter(([, counts]) => counts.some((count) => count > 0))
+    const clients = [...this.#clients]
+      .map(seriesOf)
+      .filter(([, counts]) => counts.some((count) => count > 0))
     return {
       intervalMs: INTERVAL_MS,
       at: numbers.map((number) => Math.round(wallStart + number * INTERVAL_MS)),

@@ -5,7 +5,15 @@ import { invalid } from '../errors.ts'
 import type { Rules } from '../policy/rules.ts'
 import { holdsAllKeys } from '../swarm/shortcuts.ts'
 import { listSwarms, lookUp, MAX_LOOKUPS, type SwarmsPage } from './listing.ts'
-import { type PeerView, peersAt, type Source, type SwarmView, sizeOf, swarmAt, viewOfPeer } from './source.ts'
+import {
+  type PeerView,
+  peersAt,
+  type Source,
+  type SwarmView,
+  sizeOf,
+  swarmAt,
+  viewOfPeer
+} from './source.ts'
 
 export interface PeersPage {
   readonly peers: readonly PeerView[]
@@ -31,7 +39,9 @@ export class Inspector {
       swarms.push(...(await lookUp(hashes, (infoHash) => swarmAt(source, infoHash))))
       isPartial ||= !isComplete
     }
-    const ranked = swarms.filter((swarm) => this.#isServed(swarm)).sort((a, b) => sizeOf(b) - sizeOf(a))
+    const ranked = swarms
+      .filter((swarm) => this.#isServed(swarm))
+      .sort((a, b) => sizeOf(b) - sizeOf(a))
     return { swarms: ranked.slice(0, limit), ...(isPartial && { partial: true }) }
   }
 
@@ -60,7 +70,12 @@ export class Inspector {
     const found: { readonly place: string; readonly peer: PeerView }[] = []
     for (const [at, source] of this.#sourcesOf(infoHash).entries()) {
       if (at < Number(first) || found.length > limit) continue
-      for (const peer of await peersAt(source, infoHash, at === Number(first) ? after : '', limit + 1))
+      for (const peer of await peersAt(
+        source,
+        infoHash,
+        at === Number(first) ? after : '',
+        limit + 1
+      ))
         found.push({ place: `${at}-${peer.name}`, peer: viewOfPeer(source, peer) })
     }
     const peers = found.slice(0, limit).map(({ peer }) => peer)
@@ -77,7 +92,9 @@ export class Inspector {
     const { keys, next } = await this.#node.keys({ prefix: keeper.prefix, limit: MAX_LOOKUPS })
     const stored = keys.flatMap(({ key }) => keeper.rootAt(key)?.infoHash ?? [])
     const all = [...(table?.index.busiest(count) ?? []), ...keeper.busiestCached(count), ...stored]
-    const hashes = [...new Map(all.map((infoHash) => [infoHash.toString('hex'), infoHash])).values()]
+    const hashes = [
+      ...new Map(all.map((infoHash) => [infoHash.toString('hex'), infoHash])).values()
+    ]
     const hasAllOfTable = (table?.index.totals.swarms ?? 0) <= count
     return { hashes, isComplete: hasAllOfTable && next === undefined && holdsAllKeys(this.#node) }
   }

@@ -53,7 +53,11 @@ export async function listSwarms(
   let { stage, place } = cursor === undefined ? { stage: 0, place: {} } : parseCursor(cursor)
   const swarms: SwarmView[] = []
   let isPartial = false
-  for (let steps = 0; steps < MAX_STEPS && stage < stages.length && swarms.length < limit; steps++) {
+  for (
+    let steps = 0;
+    steps < MAX_STEPS && stage < stages.length && swarms.length < limit;
+    steps++
+  ) {
     const step = await stages[stage]!(place, limit - swarms.length)
     swarms.push(...step.swarms)
     isPartial ||= step.isPartial === true
@@ -61,7 +65,9 @@ export async function listSwarms(
     if (step.next === undefined) stage++
     else if (swarms.length > 0) break
   }
-  const next = Buffer.from(JSON.stringify([stage, place.page ?? '', place.after ?? ''])).toString('base64url')
+  const next = Buffer.from(JSON.stringify([stage, place.page ?? '', place.after ?? ''])).toString(
+    'base64url'
+  )
   return { swarms, ...(stage < stages.length && { next }), ...(isPartial && { partial: true }) }
 }
 
@@ -78,7 +84,9 @@ async function stepInObjects(
   const byPosition = (a: Key, b: Key) => compareBits64(positionOf(a), positionOf(b))
   const roots = objects
     .map(({ key }) => key as Key)
-    .filter((key) => keeper.rootAt(key) && (after === undefined || byPosition(key, parseKey(after)) > 0))
+    .filter(
+      (key) => keeper.rootAt(key) && (after === undefined || byPosition(key, parseKey(after)) > 0)
+    )
     .sort(byPosition)
   const taken = roots.slice(0, Math.min(room, MAX_LOOKUPS))
   const swarms = await lookUp(taken, async (key) => {
@@ -86,7 +94,9 @@ async function stepInObjects(
     const counts = await keeper.readCounts(infoHash)
     // A swarm has a root for each IP version, and is listed at the first that has peers.
     const listedAt = ([4, 6] as const).find((one) => sizeOf(counts[one]) > 0)
-    return listedAt === family ? swarmAt(source, infoHash, sumCounts(Object.values(counts))) : undefined
+    return listedAt === family
+      ? swarmAt(source, infoHash, sumCounts(Object.values(counts)))
+      : undefined
   })
   const isPartial = silent.length > 0 || unread.some((key) => keeper.rootAt(key))
   const last = taken.at(-1) ?? after
@@ -102,7 +112,10 @@ async function stepInTable(source: Source, { after = '' }: Place, room: number):
     const inObjects = keeper && sumCounts(Object.values(await keeper.readCounts(infoHash)))
     return inObjects && sizeOf(inObjects) > 0 ? undefined : swarmAt(source, infoHash, inObjects)
   })
-  return { swarms, next: hashes.length > count ? { after: hashes[count - 1]!.toString('hex') } : undefined }
+  return {
+    swarms,
+    next: hashes.length > count ? { after: hashes[count - 1]!.toString('hex') } : undefined
+  }
 }
 
 /** The swarms that `find` returns, in the order of the items. */

@@ -38,7 +38,11 @@ export function sizeOf({ seeds, leechers }: SwarmCounts): number {
 }
 
 /** @param inObjects the counts of the source's objects, if the caller has read them */
-export async function swarmAt(source: Source, infoHash: Buffer, inObjects?: SwarmCounts): Promise<SwarmView> {
+export async function swarmAt(
+  source: Source,
+  infoHash: Buffer,
+  inObjects?: SwarmCounts
+): Promise<SwarmView> {
   const { name, table, keeper } = source
   inObjects ??= keeper && sumCounts(Object.values(await keeper.readCounts(infoHash)))
   const inTable = table?.index.countsOf(table.index.find(infoHash))

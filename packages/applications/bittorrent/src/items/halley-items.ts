@@ -27,7 +27,9 @@ export class HalleyItems implements Items {
 
   async get(target: Uint8Array): Promise<StoredItem | undefined> {
     const values = valuesOf(await this.#inTurn(() => this.#node.get(keyOf(target))))
-    const items = values.flatMap((one) => itemOf(one) ?? []).filter((item) => isAuthentic(item, target))
+    const items = values
+      .flatMap((one) => itemOf(one) ?? [])
+      .filter((item) => isAuthentic(item, target))
     if (items.length === 0) return undefined
     return items.reduce((a, b) => ((b.seq ?? 0) > (a.seq ?? 0) ? b : a))
   }
@@ -66,7 +68,11 @@ export class HalleyItems implements Items {
   }
 
   /** Finds out why a put was refused, by comparing it with the stored item. The object itself gives no reason. */
-  async #reason(target: Uint8Array, { seq = 0 }: Item, cas: number | bigint | undefined): Promise<PutResult> {
+  async #reason(
+    target: Uint8Array,
+    { seq = 0 }: Item,
+    cas: number | bigint | undefined
+  ): Promise<PutResult> {
     const stored = await this.get(target)
     if (stored?.seq === undefined) return 'refused'
     if (cas !== undefined && cas !== stored.seq) return 'casMismatch'
@@ -84,7 +90,8 @@ function itemOf(value: Value | undefined): StoredItem | undefined {
   const { v, k, sig, seq, salt, heardAt } = value as { readonly [name: string]: Value | undefined }
   if (!(v instanceof Uint8Array)) return undefined
   if (!(k instanceof Uint8Array)) return { v }
-  if (!(sig instanceof Uint8Array) || (typeof seq !== 'number' && typeof seq !== 'bigint')) return undefined
+  if (!(sig instanceof Uint8Array) || (typeof seq !== 'number' && typeof seq !== 'bigint'))
+    return undefined
   return {
     v,
     k,

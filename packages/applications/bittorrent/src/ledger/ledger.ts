@@ -178,14 +178,16 @@ export class Ledger {
     const changes: (() => void)[] = []
     const apply = () => this.#apply(changes.splice(0))
     const patienceMs = limits.PATIENCE_MS[this.#isFailing ? 'failing' : 'healthy']
-    const done: Promise<void> = within(patienceMs, this.commitLazily(apply)).catch((error: unknown) => {
-      if (this.#soft?.done === done) this.#soft = undefined
-      this.#isFailing = true
-      this.#changingInMemory = done
-      apply()
-      this.#changingInMemory = undefined
-      throw error
-    })
+    const done: Promise<void> = within(patienceMs, this.commitLazily(apply)).catch(
+      (error: unknown) => {
+        if (this.#soft?.done === done) this.#soft = undefined
+        this.#isFailing = true
+        this.#changingInMemory = done
+        apply()
+        this.#changingInMemory = undefined
+        throw error
+      }
+    )
     return { changes, done }
   }
 
@@ -323,7 +325,8 @@ export class Ledger {
   async #readLogs(): Promise<void> {
     await this.#runs.read()
     const now = this.#clock()
-    for (const run of this.#foreign.keys()) if (this.#runs.get(run) === undefined) this.#foreign.delete(run)
+    for (const run of this.#foreign.keys())
+      if (this.#runs.get(run) === undefined) this.#foreign.delete(run)
     const due: ForeignLog[] = []
     const active: ForeignLog[] = []
     for (const { name: run, at, value } of this.#runs.entries()) {
@@ -350,7 +353,8 @@ export class Ledger {
   }
 
   #foreignLog(run: string, gateway: number, isAbandoned: boolean): ForeignLog {
-    const isTakenOver = isAbandoned || (gateway === this.gateway && !RUNNING.get(this.#node)?.has(run))
+    const isTakenOver =
+      isAbandoned || (gateway === this.gateway && !RUNNING.get(this.#node)?.has(run))
     const known = this.#foreign.get(run)
     // A log that is now taken over is read again from its start, so that all its records are marked as ours.
     if (known?.isTakenOver === isTakenOver) return known
@@ -383,15 +387,22 @@ export class Ledger {
 
   /** The runs that this gateway takes over, and has read to their end. */
   #takenOver(): string[] {
-    return [...this.#foreign].flatMap(([run, log]) => (log.isTakenOver && log.reader.isComplete ? run : []))
+    return [...this.#foreign].flatMap(([run, log]) =>
+      log.isTakenOver && log.reader.isComplete ? run : []
+    )
   }
 
   #isCompactionDue(): boolean {
     if (this.#compaction !== undefined || this.#copied.length > 0 || this.#isStopped) return false
     const { bytes } = this.#log
-    const needed = this.#tables.values().reduce((sum, { ours, layout }) => sum + ours * layout.recordBytes, 0)
+    const needed = this.#tables
+      .values()
+      .reduce((sum, { ours, layout }) => sum + ours * layout.recordBytes, 0)
     if (this.#hasUnlogged || bytes > 2 * needed + limits.SLACK_BYTES) return true
-    return (bytes > 0 && this.now - this.#compactedAt > limits.COMPACT_MS) || this.#takenOver().length > 0
+    return (
+      (bytes > 0 && this.now - this.#compactedAt > limits.COMPACT_MS) ||
+      this.#takenOver().length > 0
+    )
   }
 
   /** Logs all records again that this gateway has to keep. Each round takes one step. */

@@ -6,7 +6,13 @@
 //
 // A record is its type (1 byte), its length (2), and its bytes. A compaction begins a new generation, appends the records that still count,
 // and then drops the generation before. Generations alternate between two sets of keys, so they leave no tombstones.
-import { type Coordinate, EMPTY_VECTOR, encodeContext, isPlainObject, TRACKER_PREFIX } from '@halley/model'
+import {
+  type Coordinate,
+  EMPTY_VECTOR,
+  encodeContext,
+  isPlainObject,
+  TRACKER_PREFIX
+} from '@halley/model'
 import type { GetResult, HalleyNode, Value } from 'halley'
 import { whileBusy } from '../busy.ts'
 import { hasCode } from '../errors.ts'
@@ -132,7 +138,11 @@ export class LogWriter {
   #seal(): void {
     if (this.#tailBytes === 0) return
     const head = this.#head
-    this.#unwritten.add({ generation: head.generation, index: head.pages++, records: this.#records() })
+    this.#unwritten.add({
+      generation: head.generation,
+      index: head.pages++,
+      records: this.#records()
+    })
     head.most = Math.max(head.most, head.pages)
     this.#tailBytes = 0
   }
@@ -183,7 +193,8 @@ export class LogReader {
     if (this.head === undefined) return
     const { generation, pages, older, tail } = this.head
     // A reader needs only the current generation and the previous one.
-    for (const known of this.#progress.keys()) if (known < generation - 1) this.#progress.delete(known)
+    for (const known of this.#progress.keys())
+      if (known < generation - 1) this.#progress.delete(known)
     // The tail is the beginning of the next page.
     this.#take({ generation, index: pages, records: tail })
     const hasOlder = await this.#readPages(generation - 1, older)
@@ -197,8 +208,12 @@ export class LogReader {
     while (progress.pages < pages) missing.add(progress.pages++)
     if (pages === 0) return true
     await inParallel([...missing], async (index) => {
-      const values: unknown[] = valuesOf(await this.#node.get(pageKey(this.#run, generation, index)))
-      const page = values.filter(isPage).find((one) => one.generation === generation && one.index === index)
+      const values: unknown[] = valuesOf(
+        await this.#node.get(pageKey(this.#run, generation, index))
+      )
+      const page = values
+        .filter(isPage)
+        .find((one) => one.generation === generation && one.index === index)
       if (page === undefined) return
       this.#take(page)
       missing.delete(index)
@@ -221,7 +236,11 @@ export class LogReader {
   }
 
   #progressOf(generation: number): Progress {
-    const progress = this.#progress.get(generation) ?? { pages: 0, missing: new Set(), taken: new Map() }
+    const progress = this.#progress.get(generation) ?? {
+      pages: 0,
+      missing: new Set(),
+      taken: new Map()
+    }
     this.#progress.set(generation, progress)
     return progress
   }

@@ -40,7 +40,11 @@ export class Rows {
   find(source: Uint8Array, at = 0): number {
     const { bytes, words } = this
     const length = this.#keyBytes
-    for (let row = this.#buckets[this.#bucketOf(source, at)]!; row !== 0; row = words[this.#link(row)]!) {
+    for (
+      let row = this.#buckets[this.#bucketOf(source, at)]!;
+      row !== 0;
+      row = words[this.#link(row)]!
+    ) {
       let same = 0
       while (same < length && bytes[row + same] === source[at + same]) same++
       if (same === length) return row
@@ -120,6 +124,12 @@ export class Rows {
 }
 
 /** Copies a few bytes. `Buffer.copy` would first make a view of them, which takes longer. */
-export function copy(source: Uint8Array, from: number, target: Uint8Array, to: number, length: number): void {
+export function copy(
+  source: Uint8Array,
+  from: number,
+  target: Uint8Array,
+  to: number,
+  length: number
+): void {
   for (let index = 0; index < length; index++) target[to + index] = source[from + index]!
 }

@@ -18,7 +18,10 @@ export const OVERLOADED_WAIT_MS = 1_500
 const TICK_MS = 20
 
 /** It is made once, because a stack trace would be most of a refusal's cost. */
-export const OVERLOADED = new BittorrentError('SWARM_BUSY', 'requests arrive faster than they can be served')
+export const OVERLOADED = new BittorrentError(
+  'SWARM_BUSY',
+  'requests arrive faster than they can be served'
+)
 
 /** What a queue knows of the gateway's load, and reports to it (gateway-load.ts). */
 export interface Load {
@@ -33,7 +36,12 @@ export interface Load {
 }
 
 /** For work that no client waits for. Its clock stands still, so no job is ever late. */
-export const UNHURRIED: Load = { isBehind: false, now: () => 0, include: () => () => {}, refused() {} }
+export const UNHURRIED: Load = {
+  isBehind: false,
+  now: () => 0,
+  include: () => () => {},
+  refused() {}
+}
 
 type QueueLoad = Pick<Load, 'now' | 'include' | 'refused'>
 
@@ -74,7 +82,11 @@ export class Backlog {
   /** @throws BittorrentError SWARM_BUSY, and what `work` throws */
   run<T>(work: () => Promise<T>, whose: Pick<Job, 'group' | 'holders'> = {}): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>()
-    this.add({ ...whose, start: (ended) => work().then(resolve, reject).finally(ended), refuse: reject })
+    this.add({
+      ...whose,
+      start: (ended) => work().then(resolve, reject).finally(ended),
+      refuse: reject
+    })
     return promise
   }
 
@@ -101,7 +113,9 @@ export class Backlog {
   #tick(): () => void {
     // Jobs behind one that never ends must not keep a stopped gateway's process alive.
     const timer = setInterval(() => this.#advance(), TICK_MS).unref()
-    const exclude = this.#load.include(() => (this.#isMoving ? this.#load.now() - this.#oldest!.since : 0))
+    const exclude = this.#load.include(() =>
+      this.#isMoving ? this.#load.now() - this.#oldest!.since : 0
+    )
     return () => {
       clearInterval(timer)
       exclude()

@@ -13,7 +13,8 @@ export class BatchLimit {
 
   /** A burst is served in full. @param openedAt when the batch got its first announcement */
   sizeOf(openedAt: number): number {
-    const isLasting = this.#continues(openedAt) && this.#endedAt - this.#beganAt > OVERLOADED_WAIT_MS
+    const isLasting =
+      this.#continues(openedAt) && this.#endedAt - this.#beganAt > OVERLOADED_WAIT_MS
     return isLasting ? this.#size : Number.POSITIVE_INFINITY
   }
 

@@ -19,13 +19,17 @@ export function droppedIn(table: string, { ip, port }: Endpoint): number {
   const sockets = table.split('\n').flatMap((line) => {
     const cells = line.trim().split(/\s+/)
     const [address = '', hexPort = ''] = cells[COLUMNS.local]?.split(':') ?? []
-    return Number.parseInt(hexPort, 16) === port ? { address, drops: Number(cells[COLUMNS.drops] ?? 0) } : []
+    return Number.parseInt(hexPort, 16) === port
+      ? { address, drops: Number(cells[COLUMNS.drops] ?? 0) }
+      : []
   })
   const isWildcard = ip === '0.0.0.0' || ip === '::'
   // `::` has the IPv4 addresses too, unless `0.0.0.0` has a listener of its own.
   const isDualStack = ip === '::' && !sockets.some(({ address }) => address === '00000000')
   return sockets
-    .filter(({ address }) => (isWildcard ? isDualStack || address.length === own.length : address === own))
+    .filter(({ address }) =>
+      isWildcard ? isDualStack || address.length === own.length : address === own
+    )
     .reduce((sum, { drops }) => sum + drops, 0)
 }
 

@@ -79,7 +79,10 @@ export class GatewayLoad implements Load {
       resetWaiting(server)
       queue.emptied()
       this.#counts.add('trackerBusy')
-      this.#counts.full('HTTP requests', 'the gateway is short of CPU, and resets the connections that wait')
+      this.#counts.full(
+        'HTTP requests',
+        'the gateway is short of CPU, and resets the connections that wait'
+      )
     })
     return intake
   }
@@ -95,7 +98,10 @@ export class GatewayLoad implements Load {
     }
   }
 
-  async #listen(queue: KernelQueue, ...[at, received, onFault, isDualStack]: Parameters<typeof listenUdp>) {
+  async #listen(
+    queue: KernelQueue,
+    ...[at, received, onFault, isDualStack]: Parameters<typeof listenUdp>
+  ) {
     const counted: typeof received = (packet, from, via) => {
       queue.count()
       return received(packet, from, via)

@@ -86,7 +86,8 @@ export class Answers {
   needsRoundTrip({ method }: Query): boolean {
     const { proximity, swarms } = this.#options
     return (
-      (proximity ?? swarms.timing) !== undefined && (method === 'get_peers' || method === 'announce_peer')
+      (proximity ?? swarms.timing) !== undefined &&
+      (method === 'get_peers' || method === 'announce_peer')
     )
   }
 
@@ -148,11 +149,19 @@ export class Answers {
     if (isScrape) {
       const filters = this.#filtersOf(infoHash, from.family, now)
       return Promise.all([peers, filters]).then(([known, made]): Answer => {
-        return { ...near, token, ...(made === undefined ? {} : { filters: made }), values: valuesOf(known) }
+        return {
+          ...near,
+          token,
+          ...(made === undefined ? {} : { filters: made }),
+          values: valuesOf(known)
+        }
       }, withoutPeers)
     }
     if (!(peers instanceof Promise)) return { ...near, token, values: valuesOf(peers) }
-    return peers.then((known): Answer => ({ ...near, token, values: valuesOf(known) }), withoutPeers)
+    return peers.then(
+      (known): Answer => ({ ...near, token, values: valuesOf(known) }),
+      withoutPeers
+    )
   }
 
   #announcePeer(query: Query, from: Requester, now: number, roundTrip?: RoundTrip): Answering {
@@ -176,7 +185,13 @@ export class Answers {
   /** Stores an announcement that a client has made at other nodes. */
   async adopt(infoHash: Uint8Array, { client, seed, program }: Asker): Promise<void> {
     const peer = { ip: client.ip, port: client.port }
-    await this.#store(infoHash, peer, { seed: seed || undefined, program }, client, client.roundTrip)
+    await this.#store(
+      infoHash,
+      peer,
+      { seed: seed || undefined, program },
+      client,
+      client.roundTrip
+    )
   }
 
   #store(
@@ -200,7 +215,8 @@ export class Answers {
         ...(program !== undefined && { program })
       })
       .then((): Answer => {
-        if (roundTrip) proximity?.add(infoHash, { ...peer, seed: seed === true }, { ...from, roundTrip })
+        if (roundTrip)
+          proximity?.add(infoHash, { ...peer, seed: seed === true }, { ...from, roundTrip })
         return { id: nearest.self(from.family) }
       }, this.#refusalOf)
       .finally(release)
@@ -213,7 +229,8 @@ export class Answers {
       this.#sample = sampleOf(this.#options.swarms.sample(limits.SAMPLED_SWARMS))
       // If all info-hashes fit into one answer, the sample need not stay the same for a minute.
       this.#sampledUntil =
-        now + (this.#sample.num > limits.SAMPLES ? limits.SAMPLE_SECONDS * 1_000 : limits.MIN_SAMPLE_MS)
+        now +
+        (this.#sample.num > limits.SAMPLES ? limits.SAMPLE_SECONDS * 1_000 : limits.MIN_SAMPLE_MS)
     }
     return { ...this.#options.nearest.reply(target, query, from), sample: this.#sample }
   }
@@ -252,7 +269,8 @@ export class Answers {
     const item = itemOf(args)
     if ('error' in item) return item
     const cas = args.get('cas')
-    if (cas !== undefined && !isInteger(cas)) return { error: 'protocol', text: 'cas is not an integer' }
+    if (cas !== undefined && !isInteger(cas))
+      return { error: 'protocol', text: 'cas is not an integer' }
     const release = this.#enter(this.#itemsInFlight, 'items', from.ip)
     if (release === undefined) return BUSY
     return items
@@ -260,13 +278,22 @@ export class Answers {
       .then((kept): Answer => {
         if (kept === 'stored') return { id: nearest.self(from.family) }
         if (kept === 'refused') return unavailable()
-        return { error: kept, text: kept === 'casMismatch' ? 'CAS mismatch' : 'sequence number is old' }
+        return {
+          error: kept,
+          text: kept === 'casMismatch' ? 'CAS mismatch' : 'sequence number is old'
+        }
       }, unavailable)
       .finally(release)
   }
 
   /** Checks the rate limit and the token (tokens.ts) of a write. The rate limit comes first, so that it also limits token guessing. */
-  #admit(limit: RateLimit, what: string, { args }: Query, ip: string, now: number): Refused | undefined {
+  #admit(
+    limit: RateLimit,
+    what: string,
+    { args }: Query,
+    ip: string,
+    now: number
+  ): Refused | undefined {
     const hasToken = this.#options.tokens.holds(args.get('token'), ip, now)
     const reached = this.#limit(limit, what, ip, now, hasToken)
     if (reached === 'address') return { error: 'generic', text: `too many ${what}` }
@@ -294,7 +321,8 @@ export class Answers {
   }
 
   #warnIfBusy(error: unknown): void {
-    if (error instanceof BittorrentError && error.code === 'SWARM_BUSY') this.#options.counts?.busy(error)
+    if (error instanceof BittorrentError && error.code === 'SWARM_BUSY')
+      this.#options.counts?.busy(error)
   }
 }
 
@@ -304,16 +332,19 @@ function itemOf(args: Query['args']): Item | Refused {
   if (!isSorted(value)) return { error: 'protocol', text: 'v has keys that are not sorted' }
   // A bencoded value has only one form, so these are the bytes that the sender has hashed and signed.
   const v = encode(value)
-  if (v.length > limits.ITEM_BYTES) return { error: 'valueTooLarge', text: 'v is larger than 1000 bytes' }
+  if (v.length > limits.ITEM_BYTES)
+    return { error: 'valueTooLarge', text: 'v is larger than 1000 bytes' }
   const key = args.get('k')
   if (key === undefined) return { v }
   const k = bytesOf(args, 'k', 32)
   const sig = bytesOf(args, 'sig', 64)
-  if (k === undefined || sig === undefined) return { error: 'protocol', text: 'k or sig has a wrong length' }
+  if (k === undefined || sig === undefined)
+    return { error: 'protocol', text: 'k or sig has a wrong length' }
   const seq = args.get('seq')
   if (!isInteger(seq)) return { error: 'protocol', text: 'seq is not an integer' }
   const salt = args.get('salt')
-  if (salt !== undefined && !isBytes(salt)) return { error: 'protocol', text: 'salt is not a string' }
+  if (salt !== undefined && !isBytes(salt))
+    return { error: 'protocol', text: 'salt is not a string' }
   if (salt !== undefined && salt.length > limits.SALT_BYTES)
     return { error: 'saltTooLarge', text: 'salt is larger than 64 bytes' }
   const item = {

@@ -5,7 +5,15 @@ import { randomBytes } from 'node:crypto'
 import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { readWholeSync } from '@halley/clock/files'
-import { type Family, familyOf, ID_BYTES, isIdOf, isLocal, isUnicast, makeNodeId } from '@halley/mainline'
+import {
+  type Family,
+  familyOf,
+  ID_BYTES,
+  isIdOf,
+  isLocal,
+  isUnicast,
+  makeNodeId
+} from '@halley/mainline'
 import type { BittorrentCounts } from '../counts.ts'
 
 export interface IdStore {

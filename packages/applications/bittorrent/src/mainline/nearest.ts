@@ -73,7 +73,11 @@ export class Nearest {
     const getsOnlyGateways = this.#gateways.leadsOutside
       ? this.#hasProximity && isJoining(query, target)
       : this.#hasProximity || this.#swarms.isPerClient === true
-    const client = { getsOnlyGateways, isLocal: isLocal(ip), isTransmission: isFromTransmission(query) }
+    const client = {
+      getsOnlyGateways,
+      isLocal: isLocal(ip),
+      isTransmission: isFromTransmission(query)
+    }
     const nodes = four ? this.#near(target, 4, client) : undefined
     const nodes6 = six ? this.#near(target, 6, client) : undefined
     return { id, ...(nodes && { nodes }), ...(nodes6 && { nodes6 }) }
@@ -98,7 +102,11 @@ export class Nearest {
     const gateways = sortByDistance(all.filter(isReachable), target)
     const isGateway = (node: Contact) => all.some(({ id }) => id.equals(node.id))
     const nodesNear = (id: Uint8Array) => {
-      const reachable = table.nearest(id, BUCKET_NODES, (node) => isReachable(node) && !isGateway(node))
+      const reachable = table.nearest(
+        id,
+        BUCKET_NODES,
+        (node) => isReachable(node) && !isGateway(node)
+      )
       if (reachable.length === BUCKET_NODES) return reachable
       return [
         ...reachable,
@@ -150,5 +158,7 @@ function isFromTransmission({ method, transaction }: Query): boolean {
 
 function wants(wanted: Bencoded | undefined, name: string): boolean {
   if (!Array.isArray(wanted)) return false
-  return wanted.some((one) => one instanceof Uint8Array && Buffer.from(one).toString('latin1') === name)
+  return wanted.some(
+    (one) => one instanceof Uint8Array && Buffer.from(one).toString('latin1') === name
+  )
 }

@@ -113,7 +113,12 @@ export class MainlineNode {
     if (message.kind === 'query') this.#receiveQuery(message, from, packet.length)
     else if (message.kind === 'malformed') {
       const refusal = { error: 'protocol', text: message.reason } as const
-      this.#reply(refusal, { transaction: message.transaction, readOnly: true }, from, packet.length)
+      this.#reply(
+        refusal,
+        { transaction: message.transaction, readOnly: true },
+        from,
+        packet.length
+      )
     } else if (this.#queries.receive(message, from)) this.#proofs.prove(from.ip, now)
     else counts.add('answersUnasked')
   }
@@ -143,7 +148,9 @@ export class MainlineNode {
   /** Pings an address, and reports whether the node with this id has replied. Nothing happens if too many pings were sent. */
   probe(contact: Contact, done: (isThere: boolean) => void): void {
     if (this.#proofs.mayChallenge(contact.ip, this.#options.now()))
-      this.#ping(contact, (response) => done(response !== undefined && contact.id.equals(response.id)))
+      this.#ping(contact, (response) =>
+        done(response !== undefined && contact.id.equals(response.id))
+      )
   }
 
   /** Even a refusal costs a third of a lookup and its announcement, so most of a flood is dropped unparsed. */
@@ -162,7 +169,8 @@ export class MainlineNode {
   #answer(query: Query, from: Requester, bytes: number): void {
     const { table, answers, counts } = this.#options
     const now = this.#options.now()
-    const infoHash = query.method === 'get_peers' ? bytesOf(query.args, 'info_hash', ID_BYTES) : undefined
+    const infoHash =
+      query.method === 'get_peers' ? bytesOf(query.args, 'info_hash', ID_BYTES) : undefined
     const holders = infoHash && holdersOf(from.ip, infoHash)
     if (holders && this.#intake.refuses(holders)) {
       counts.busy(OVERLOADED)
@@ -183,7 +191,12 @@ export class MainlineNode {
   }
 
   /** @param bytes the length of the query, which limits the answer to an unproven address (proofs.ts) */
-  #reply(result: Answer, { transaction, readOnly, method }: Answered, from: Requester, bytes: number): void {
+  #reply(
+    result: Answer,
+    { transaction, readOnly, method }: Answered,
+    from: Requester,
+    bytes: number
+  ): void {
     const { counts } = this.#options
     const now = this.#options.now()
     if ('error' in result) {
@@ -240,11 +253,24 @@ export class MainlineNode {
         if (response !== undefined) for (const peer of peersIn(response, family)) onPeer(peer)
         answered(response)
       })
-    search({ target: infoHash, family, contacts: table.nearest(infoHash), entries: [], ask, done: () => {} })
+    search({
+      target: infoHash,
+      family,
+      contacts: table.nearest(infoHash),
+      entries: [],
+      ask,
+      done: () => {}
+    })
   }
 
   /** Sends a query, and tells the routing table the result. @param id that of the node in the table; undefined if the table has none there */
-  #ask(method: string, args: object, to: Endpoint, id: Buffer | undefined, answered: OnResponse): void {
+  #ask(
+    method: string,
+    args: object,
+    to: Endpoint,
+    id: Buffer | undefined,
+    answered: OnResponse
+  ): void {
     const { table, now } = this.#options
     this.#queries.ask(to, method, { id: table.self, ...args }, now(), (response) => {
       // If the answer has another id, another node has taken over the address.

@@ -116,7 +116,8 @@ export class Proofs {
   }
 
   #sendUnproven({ to, full, isIndivisible = false, shorten }: Delivery, now: number): void {
-    const sent = isIndivisible && this.#unprovenRate.take(to.ip, now) === undefined ? full : shorten()
+    const sent =
+      isIndivisible && this.#unprovenRate.take(to.ip, now) === undefined ? full : shorten()
     if (sent !== undefined) this.#options.send(sent, to)
   }
 }

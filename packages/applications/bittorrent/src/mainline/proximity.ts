@@ -100,7 +100,9 @@ export class Proximity {
     const drawn = this.#shuffle(wanted, client)
     const { ms } = client.roundTrip
     const room = ms <= PROXIMITY.nearMs ? Math.floor(max * NEAR_SHARE) : roomIfFar(drawn.length)
-    const near = drawn.filter(({ roundTrip }) => roundTrip && mayBeNear(ms, roundTrip.ms)).slice(0, room)
+    const near = drawn
+      .filter(({ roundTrip }) => roundTrip && mayBeNear(ms, roundTrip.ms))
+      .slice(0, room)
     const seed = drawn.filter(({ peer }) => peer.seed).slice(0, 1)
     const offersAll = drawn.length <= PROXIMITY.smallSwarm || isMostlyUnmeasured(drawn)
     const random = offersAll ? drawn : drawn.slice(0, randomCount(near.length))
@@ -119,7 +121,8 @@ export class Proximity {
     for (const peer of stored) {
       const name = showEndpoint(peer)
       const known = measured?.get(name)
-      if (known === undefined || isExpired(known, now)) candidates.push({ peer, hash: hashOf(name) })
+      if (known === undefined || isExpired(known, now))
+        candidates.push({ peer, hash: hashOf(name) })
     }
     return candidates
   }
@@ -128,7 +131,11 @@ export class Proximity {
   #shuffle(candidates: readonly Candidate[], client: Requester): Candidate[] {
     const { now, secret } = this.#options
     const period = Math.floor(now() / PROXIMITY.orderMs)
-    const key = hash('sha256', `${secret()} ${period} ${showEndpoint(client)}`, 'buffer').readInt32BE()
+    const key = hash(
+      'sha256',
+      `${secret()} ${period} ${showEndpoint(client)}`,
+      'buffer'
+    ).readInt32BE()
     // Each number holds a rank and an index, because sorting numbers is several times faster than sorting objects.
     const { length } = candidates
     const ranks = new Float64Array(length)

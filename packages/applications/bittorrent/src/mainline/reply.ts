@@ -89,7 +89,12 @@ function shouldWrite(nodes: Uint8Array | undefined, { values = [] }: Reply): nod
  * Writes as much of the answer as fits into a packet (BEP 32): first the nodes of the client's family, then those of the other one, then
  * peers. With filters, the nodes of the other family are omitted (BEP 33). An item that fills the packet is sent without nodes and peers.
  */
-export function encodeInFull(transaction: Uint8Array, reply: Reply, ip: Uint8Array, family: Family): Buffer {
+export function encodeInFull(
+  transaction: Uint8Array,
+  reply: Reply,
+  ip: Uint8Array,
+  family: Family
+): Buffer {
   const all = encodeReply(transaction, reply, ip)
   if (all.length <= ANSWER_BYTES) return all
   const { nodes, nodes6, values = [], ...rest } = reply
@@ -134,7 +139,8 @@ export function encodeWithin(
   if (bare.length > max) return undefined
   let room = max - bare.length
   // The client's address is left out if it would take the room of the only peer.
-  const hasIp = IP_FRAME + ip.length <= room - (values.length > 0 ? VALUES_FRAME + valueBytes(family) : 0)
+  const hasIp =
+    IP_FRAME + ip.length <= room - (values.length > 0 ? VALUES_FRAME + valueBytes(family) : 0)
   if (hasIp) room -= IP_FRAME + ip.length
   const peers = values.slice(0, peersIn(room, family))
   if (peers.length > 0) room -= VALUES_FRAME + peers.length * valueBytes(family)

@@ -42,7 +42,10 @@ export class RoundTrips {
   readonly #options: RoundTripsOptions
   readonly #measurements = new LruMap<string, Measurement>(MAX_ADDRESSES)
   /** The requests that wait for the first pings, by client, oldest first. */
-  readonly #waiting = new Map<string, { readonly since: number; readonly requests: (() => void)[] }>()
+  readonly #waiting = new Map<
+    string,
+    { readonly since: number; readonly requests: (() => void)[] }
+  >()
 
   constructor(options: RoundTripsOptions) {
     this.#options = options

@@ -89,7 +89,13 @@ export interface Mainline {
 
 /** @throws MainlineError ADDRESS_INVALID; BittorrentError PORT_IN_USE, LISTEN_FAILED */
 export async function startMainline(options: MainlineOptions): Promise<Mainline> {
-  const { listen, bootstrap = [], folder, counts = new BittorrentCounts(), transport = UDP } = options
+  const {
+    listen,
+    bootstrap = [],
+    folder,
+    counts = new BittorrentCounts(),
+    transport = UDP
+  } = options
   const places = placesOf(listen)
   const entries = bootstrap.map(parseNode)
   const now = transport.now()
@@ -105,7 +111,17 @@ export async function startMainline(options: MainlineOptions): Promise<Mainline>
   const followsUp = () => proximity !== undefined && others.leadsOutside
   const listeners = places.map((place) => {
     const table = tables.get(familyOf(place.ip))!
-    return new Listener({ place, table, others, answers, entries, counts, folder, transport, followsUp })
+    return new Listener({
+      place,
+      table,
+      others,
+      answers,
+      entries,
+      counts,
+      folder,
+      transport,
+      followsUp
+    })
   })
   const stop = async () => void (await Promise.all(listeners.map((listener) => listener.stop())))
   try {
@@ -116,7 +132,8 @@ export async function startMainline(options: MainlineOptions): Promise<Mainline>
   }
   return {
     addresses: listeners.map(({ local }) => showEndpoint(local)),
-    contacts: () => listeners.map(({ local }) => ({ ...local, id: tables.get(familyOf(local.ip))!.self })),
+    contacts: () =>
+      listeners.map(({ local }) => ({ ...local, id: tables.get(familyOf(local.ip))!.self })),
     setGateways: (listed) => {
       const added = others.replace(listed.filter(({ ip }) => !isLocal(ip) || acceptsLocal(ip)))
       for (const listener of listeners) listener.probe(added)

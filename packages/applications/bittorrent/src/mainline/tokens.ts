@@ -39,7 +39,10 @@ export class Tokens {
   /** Whether the token was made for this address within the last five to ten minutes. */
   holds(token: unknown, ip: string, now: number): boolean {
     if (!(token instanceof Uint8Array) || token.length !== TOKEN_BYTES) return false
-    return timingSafeEqual(token, this.of(ip, now)) || timingSafeEqual(token, hash(this.#previousSecret, ip))
+    return (
+      timingSafeEqual(token, this.of(ip, now)) ||
+      timingSafeEqual(token, hash(this.#previousSecret, ip))
+    )
   }
 
   #rotateSecret(now: number): void {

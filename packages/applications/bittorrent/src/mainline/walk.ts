@@ -56,7 +56,12 @@ export interface MainlineWalker extends AsyncDisposable {
   readonly withholding: { readonly fullAnswer: number; readonly example: string }
   positionOf(id: string): Uint8Array
   obstacleTo(address: string): 'OUT_OF_RANGE' | undefined
-  open(address: string, traffic: Traffic, signal: AbortSignal, isBrief?: boolean): Promise<Link | Failure>
+  open(
+    address: string,
+    traffic: Traffic,
+    signal: AbortSignal,
+    isBrief?: boolean
+  ): Promise<Link | Failure>
 }
 
 /** How often a query is sent, and at which interval. A node that has answered gets more tries, because its table needs dozens of answers. */
@@ -79,7 +84,10 @@ const PADDING = {
   4: Buffer.alloc(BUCKET_NODES * NODE_BYTES[4]),
   6: Buffer.alloc(BUCKET_NODES * NODE_BYTES[6])
 }
-const LOCAL_IPS = { 4: { loopback: '127.0.0.1', any: '0.0.0.0' }, 6: { loopback: '::1', any: '::' } }
+const LOCAL_IPS = {
+  4: { loopback: '127.0.0.1', any: '0.0.0.0' },
+  6: { loopback: '::1', any: '::' }
+}
 /** With these errors a query has not left the machine, so its silence says nothing of the node. */
 const NO_ROUTE: readonly unknown[] = ['ENETUNREACH', 'EADDRNOTAVAIL']
 
@@ -193,7 +201,8 @@ export async function walkMainline(
     positionOf: (id) => Buffer.from(id, 'hex'),
     obstacleTo: (node) => {
       const { host: ip, port } = parseEndpoint(node)
-      const isInRange = first.some((one) => one.ip === ip) || (isUnicast(ip) && scopes.includes(scopeOf(ip)))
+      const isInRange =
+        first.some((one) => one.ip === ip) || (isUnicast(ip) && scopes.includes(scopeOf(ip)))
       return isInRange && familyOf(ip) === family && port !== 0 ? undefined : 'OUT_OF_RANGE'
     },
     open: async (node, traffic, signal, isBrief) => {
@@ -212,7 +221,9 @@ export async function walkMainline(
             .filter((contact) => !MARK.equals(contact.id.subarray(-MARK.length)))
             .map((contact) => ({ id: hexOf(contact.id), addresses: [showEndpoint(contact)] }))
           // A bootstrap server may answer under a new id each time. Its contacts still lead into the network.
-          return hexOf(answer.id) === hexOf(id) ? { target, contacts } : { outcome: 'OTHER_ID', contacts }
+          return hexOf(answer.id) === hexOf(id)
+            ? { target, contacts }
+            : { outcome: 'OTHER_ID', contacts }
         }
       }
     },
@@ -239,9 +250,11 @@ export function createPacer(): (node: string, now: number) => number {
 /** @param family of the crawl. If it is still open, a name with both kinds of address means IPv4 */
 async function endpointOf(address: string, family: Family | undefined): Promise<Endpoint> {
   const { host, port } = parseEndpoint(address)
-  const found = await lookup(host, { family: family ?? 0, order: 'ipv4first' }).catch((error: Error) => {
-    throw invalidAddress(address, `cannot find ${host}: ${error.message}`)
-  })
+  const found = await lookup(host, { family: family ?? 0, order: 'ipv4first' }).catch(
+    (error: Error) => {
+      throw invalidAddress(address, `cannot find ${host}: ${error.message}`)
+    }
+  )
   const ip = canonicalIp(found.address)
   if (family !== undefined && familyOf(ip) !== family)
     throw invalidAddress(

@@ -16,7 +16,12 @@ const RETRY_MS = 1_000
 
 export async function copyEarlierSwarms(
   node: Pick<HalleyNode, 'keys'>,
-  { from, to, rules, signal }: { from: SwarmKeeper; to: SwarmTable; rules: Rules; signal: AbortSignal }
+  {
+    from,
+    to,
+    rules,
+    signal
+  }: { from: SwarmKeeper; to: SwarmTable; rules: Rules; signal: AbortSignal }
 ): Promise<void> {
   let failures = 0
   const isOver = () => signal.aborted || failures >= MAX_FAILURES || rules.settings.private
@@ -38,7 +43,11 @@ export async function copyEarlierSwarms(
     }
   }
   for (let after: string | undefined = ''; after !== undefined && !isOver();) {
-    const page = await node.keys({ prefix: 'bittorrent/', limit: 1_000, ...(after !== '' && { after }) })
+    const page = await node.keys({
+      prefix: 'bittorrent/',
+      limit: 1_000,
+      ...(after !== '' && { after })
+    })
     await inParallel(page.keys, ({ key }) => copy(key))
     after = page.next as string | undefined
   }

@@ -46,7 +46,8 @@ const CORS = {
   'access-control-allow-origin': '*',
   'access-control-allow-methods': 'GET, PUT, OPTIONS',
   'access-control-allow-headers': '*',
-  'access-control-expose-headers': 'Pkarr-Dht-Stored-Nodes, Pkarr-Invalid-Signed-Packet-Seq, Memento-Datetime'
+  'access-control-expose-headers':
+    'Pkarr-Dht-Stored-Nodes, Pkarr-Invalid-Signed-Packet-Seq, Memento-Datetime'
 }
 
 /** The longest time that a cache may keep a packet, in seconds: as long as an item lives. */
@@ -74,7 +75,8 @@ export async function startRelay(options: RelayOptions): Promise<Relay> {
     const ip = proxies.senderOf(request)
     const reached = (method === 'PUT' ? puts : gets).take(ip, steadyMs())
     const release = reached === undefined ? inFlight.tryTake([holderOf(ip)]) : undefined
-    if (release !== undefined) return (method === 'PUT' ? put : get)(options, k, request).finally(release)
+    if (release !== undefined)
+      return (method === 'PUT' ? put : get)(options, k, request).finally(release)
     if (reached === undefined) counts.full('requests to the pkarr relay')
     else counts.limited('requests to the pkarr relay', reached, ip)
     return TOO_OFTEN
@@ -84,7 +86,8 @@ export async function startRelay(options: RelayOptions): Promise<Relay> {
       counts.add(status === 429 || status >= 500 ? 'pkarrBusy' : 'pkarrRefused')
     const type = typeof body === 'string' ? { 'content-type': 'text/plain' } : {}
     // The rest of a body that was refused is not read.
-    const closing = response.req.complete || response.req.method !== 'PUT' ? {} : { connection: 'close' }
+    const closing =
+      response.req.complete || response.req.method !== 'PUT' ? {} : { connection: 'close' }
     response.writeHead(status, { ...CORS, ...type, ...closing, ...headers }).end(body)
   }
   const server = createHttpServer({ counts, busy: 'pkarrBusy' }, (request, response) =>
@@ -100,7 +103,11 @@ export async function startRelay(options: RelayOptions): Promise<Relay> {
   return { address: showEndpoint({ ...endpoint, port }), stop: () => closeHttp(server) }
 }
 
-async function get({ items, counts }: RelayOptions, k: Buffer, { headers }: IncomingMessage): Promise<Reply> {
+async function get(
+  { items, counts }: RelayOptions,
+  k: Buffer,
+  { headers }: IncomingMessage
+): Promise<Reply> {
   const item = await items.get(targetOf({ k, v: k }))
   const packet = item && packetOf(item)
   counts.add('pkarrGets')
@@ -141,7 +148,8 @@ async function put(options: RelayOptions, k: Buffer, request: IncomingMessage): 
     return { status: 409, body: 'the timestamp has to be later than that of the stored packet' }
   if (result === 'casMismatch')
     return { status: 412, body: 'the stored packet has another timestamp than If-Match' }
-  if (result === 'refused') return { status: 500, body: 'another object has taken the key of this item' }
+  if (result === 'refused')
+    return { status: 500, body: 'another object has taken the key of this item' }
   counts.add('pkarrPuts')
   return { status: 204, headers: { 'pkarr-dht-stored-nodes': String(copies) } }
 }

@@ -45,8 +45,11 @@ export class HashList {
     }
     for (const hex of hashes) {
       if (this.#length === 20 * MAX_HASHES)
-        throw new ModelError('REQUEST_INVALID', `a list has at most ${MAX_HASHES} info-hashes`, { line })
-      if (this.#length === this.#bytes.length) this.#bytes = Buffer.concat([this.#bytes], 2 * this.#length)
+        throw new ModelError('REQUEST_INVALID', `a list has at most ${MAX_HASHES} info-hashes`, {
+          line
+        })
+      if (this.#length === this.#bytes.length)
+        this.#bytes = Buffer.concat([this.#bytes], 2 * this.#length)
       this.#length += this.#bytes.write(hex, this.#length, 'hex')
     }
   }
@@ -62,6 +65,9 @@ function hashesIn(line: string): string[] {
 }
 
 function fromBase32(text: string): string {
-  const value = [...text.toLowerCase()].reduce((sum, digit) => sum * 32n + BigInt(BASE32.indexOf(digit)), 0n)
+  const value = [...text.toLowerCase()].reduce(
+    (sum, digit) => sum * 32n + BigInt(BASE32.indexOf(digit)),
+    0n
+  )
   return value.toString(16).padStart(40, '0')
 }

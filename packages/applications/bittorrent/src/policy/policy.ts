@@ -40,7 +40,11 @@ export class Policy implements Rules {
   settings = DEFAULT_SETTINGS
   /** Secrets for the UDP tracker's connection ids. The first is the network's, once that is known. The previous one stays, so that its ids remain valid. */
   secrets: readonly string[] = [randomBytes(16).toString('base64url')]
-  readonly lists: { readonly allow: SharedList; readonly deny: SharedList; readonly keys: SharedList }
+  readonly lists: {
+    readonly allow: SharedList
+    readonly deny: SharedList
+    readonly keys: SharedList
+  }
   /** Whether the data folder has no saved policy yet. */
   readonly isFirstStart: boolean
   readonly #map: SharedMap
@@ -85,7 +89,8 @@ export class Policy implements Rules {
   /** What a request has to wait for, if anything: the policy and, if its key is not valid here, the keys that other gateways have just made. */
   loading(key?: string): Promise<void> | undefined {
     if (!isKey(key)) return this.#loading()
-    const catchUp = () => (this.stateOf(key) === 'valid' ? undefined : this.#options.recentKeys?.catchUp())
+    const catchUp = () =>
+      this.stateOf(key) === 'valid' ? undefined : this.#options.recentKeys?.catchUp()
     return this.#loading()?.then(catchUp) ?? catchUp()
   }
 
@@ -107,7 +112,10 @@ export class Policy implements Rules {
   }
 
   admits(infoHash: Uint8Array): boolean {
-    return !this.denies(infoHash) && (!this.settings.allowedOnly || Boolean(this.lists.allow.until(infoHash)))
+    return (
+      !this.denies(infoHash) &&
+      (!this.settings.allowedOnly || Boolean(this.lists.allow.until(infoHash)))
+    )
   }
 
   denies(infoHash: Uint8Array): boolean {
@@ -214,7 +222,8 @@ export class Policy implements Rules {
     try {
       if (this.#file !== undefined) this.#map.merge(JSON.parse(String(readWholeSync(this.#file))))
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.#options.counts.add('policyFailures')
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
+        this.#options.counts.add('policyFailures')
     }
   }
 

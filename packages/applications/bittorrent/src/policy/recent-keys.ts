@@ -16,7 +16,9 @@ export class RecentKeys {
 
   constructor(ledger: Ledger) {
     this.#ledger = ledger
-    this.#table = ledger.add(new Table({ type: 9, keyBytes: KEY_BYTES, recordBytes: CHANGE.expiry + 4 }))
+    this.#table = ledger.add(
+      new Table({ type: 9, keyBytes: KEY_BYTES, recordBytes: CHANGE.expiry + 4 })
+    )
   }
 
   /** Resolves when the change is durable. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */
@@ -35,7 +37,11 @@ export class RecentKeys {
     const { bytes } = this.#table
     const row = this.#table.find(name)
     if (row === 0) return undefined
-    return { name, at: bytes.readUIntBE(row + CHANGE.at, 6), until: bytes.readUInt32BE(row + CHANGE.until) }
+    return {
+      name,
+      at: bytes.readUIntBE(row + CHANGE.at, 6),
+      until: bytes.readUInt32BE(row + CHANGE.until)
+    }
   }
 
   /** Resolves when `find` knows every change that any gateway has acknowledged. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE */

@@ -44,7 +44,11 @@ export class ShardFormat {
 
   entryAt(shard: Buffer, at: number): Entry {
     const name = shard.subarray(at, at + this.nameBytes)
-    return { name, at: shard.readUIntBE(at + this.nameBytes, STAMP_BYTES), until: this.untilAt(shard, at) }
+    return {
+      name,
+      at: shard.readUIntBE(at + this.nameBytes, STAMP_BYTES),
+      until: this.untilAt(shard, at)
+    }
   }
 
   /** A shard of these entries. A name that is repeated occurs once. */
@@ -66,7 +70,8 @@ export class ShardFormat {
   /** @param other anything but a shard is ignored */
   merge(shard: Buffer, other: unknown): Buffer {
     const { width, nameBytes } = this
-    if (!(other instanceof Uint8Array) || other.length % width !== 0 || shard.equals(other)) return shard
+    if (!(other instanceof Uint8Array) || other.length % width !== 0 || shard.equals(other))
+      return shard
     const second = Buffer.from(other.buffer, other.byteOffset, other.length)
     if (shard.length === 0) return second
     const merged = Buffer.allocUnsafe(shard.length + second.length)
@@ -74,7 +79,9 @@ export class ShardFormat {
     while (a < shard.length && b < second.length) {
       const order = compare(shard, a, second, b, nameBytes)
       const isFirst = order === 0 ? compare(shard, a, second, b, width) > 0 : order < 0
-      end += isFirst ? shard.copy(merged, end, a, a + width) : second.copy(merged, end, b, b + width)
+      end += isFirst
+        ? shard.copy(merged, end, a, a + width)
+        : second.copy(merged, end, b, b + width)
       if (order <= 0) a += width
       if (order >= 0) b += width
     }

@@ -56,7 +56,8 @@ export class SharedList {
     this.#name = name
     this.#format = new ShardFormat(nameBytes)
     this.#parts = parts
-    if (parts.folder !== undefined) this.#saved = new SavedShards(parts.folder, name, parts.onFailure)
+    if (parts.folder !== undefined)
+      this.#saved = new SavedShards(parts.folder, name, parts.onFailure)
   }
 
   get isUpToDate(): boolean {
@@ -166,7 +167,11 @@ export class SharedList {
         const entries = names().flatMap((name) => {
           const found = format.find(before, name)
           if (found < 0 && until === 0) return []
-          return { name, until, at: Math.max(now(), found < 0 ? 0 : format.entryAt(before, found).at + 1) }
+          return {
+            name,
+            until,
+            at: Math.max(now(), found < 0 ? 0 : format.entryAt(before, found).at + 1)
+          }
         })
         const value = this.#checked(format.merge(before, format.of(entries)))
         await whileSlow(() => node.put(key, { value, context: read.context }))
@@ -190,7 +195,9 @@ export class SharedList {
       inParallel(shards, ({ index }) => node.delete(this.#keyOf(edition, index))).catch(onFailure)
     try {
       await inParallel(shards, ({ index, names }) => {
-        const value = this.#checked(this.#format.of(names().map((name) => ({ name, at, until: NEVER }))))
+        const value = this.#checked(
+          this.#format.of(names().map((name) => ({ name, at, until: NEVER })))
+        )
         values[index] = value
         return whileSlow(() => node.put(this.#keyOf(id, index), { value }))
       })
@@ -216,7 +223,10 @@ export class SharedList {
       const read = await whileSlow(() => this.#parts.node.get(this.#keyOf(edition.id, index)))
       const advice = 'try again, or replace the list'
       if (!read.found && edition.id !== FIRST)
-        throw new HalleyError('NO_REPLICA', `a part of the list "${this.#name}" was not found; ${advice}`)
+        throw new HalleyError(
+          'NO_REPLICA',
+          `a part of the list "${this.#name}" was not found; ${advice}`
+        )
       this.#take(edition, index, valuesOf(read))
     })
     return edition
@@ -238,7 +248,10 @@ export class SharedList {
   }
 
   #merged(shard: Buffer | undefined, values: readonly unknown[]): Buffer {
-    return values.reduce<Buffer>((merged, value) => this.#format.merge(merged, value), shard ?? EMPTY)
+    return values.reduce<Buffer>(
+      (merged, value) => this.#format.merge(merged, value),
+      shard ?? EMPTY
+    )
   }
 
   /** The names of each shard. They are made on demand, because a million views would take 100 MB. */
@@ -287,7 +300,8 @@ export function watch(
   // A gateway that starts without a quorum continues from what its node has stored.
   const fail = async () => {
     onFailure()
-    if (!hasState && !signal.aborted) await ownCopy(node, key).then(take).then(onUnreachable).catch(onFailure)
+    if (!hasState && !signal.aborted)
+      await ownCopy(node, key).then(take).then(onUnreachable).catch(onFailure)
   }
   const follow = async () => {
     while (!signal.aborted) {

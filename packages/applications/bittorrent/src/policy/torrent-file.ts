@@ -18,7 +18,9 @@ export function infoHashesOf(file: Uint8Array): string[] {
   const isV2 = entries.get('meta version')?.toString('latin1') === 'i2e'
   if (!isV1 && !isV2) throw invalid('its "info" is neither of version 1 nor of version 2')
   const algorithms = [...(isV1 ? ['sha1'] : []), ...(isV2 ? ['sha256'] : [])]
-  return algorithms.map((algorithm) => hash(algorithm, info, 'buffer').toString('hex', 0, HASH_BYTES))
+  return algorithms.map((algorithm) =>
+    hash(algorithm, info, 'buffer').toString('hex', 0, HASH_BYTES)
+  )
 }
 
 function entriesOf(bytes: Uint8Array): Map<string, Buffer> {

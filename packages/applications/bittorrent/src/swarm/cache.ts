@@ -20,7 +20,9 @@ export class SwarmCache {
 
   /** Empty swarms that no client has asked for are left out, or each torrent would count twice. */
   get size(): { readonly swarms: number; readonly peers: number } {
-    const swarms = this.#swarms.values().filter(({ isIncidental, counted }) => !isIncidental || counted > 0)
+    const swarms = this.#swarms
+      .values()
+      .filter(({ isIncidental, counted }) => !isIncidental || counted > 0)
     return { swarms: swarms.reduce((sum) => sum + 1, 0), peers: this.#peers }
   }
 

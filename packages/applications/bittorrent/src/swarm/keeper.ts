@@ -18,7 +18,14 @@ import type { TrackerCode } from '../choice/tracker-object.ts'
 import { BittorrentCounts } from '../counts.ts'
 import { type BittorrentError, isOutage, swarmError } from '../errors.ts'
 import type { Load } from '../load/backlog.ts'
-import type { Announcement, FoundPeers, PeerQuery, SwarmCounts, SwarmPeer, Swarms } from '../swarms.ts'
+import type {
+  Announcement,
+  FoundPeers,
+  PeerQuery,
+  SwarmCounts,
+  SwarmPeer,
+  Swarms
+} from '../swarms.ts'
 import { SwarmCache } from './cache.ts'
 import {
   CALM_RATE,
@@ -165,7 +172,12 @@ export class SwarmKeeper implements Swarms {
   }
 
   /** Adds a peer with a later put (writes.ts). Ask `canDefer` first. @param onPut is told the outcome of each attempt */
-  defer(infoHash: Uint8Array, address: Endpoint, what: Announcement, onPut: (error?: unknown) => void): void {
+  defer(
+    infoHash: Uint8Array,
+    address: Endpoint,
+    what: Announcement,
+    onPut: (error?: unknown) => void
+  ): void {
     const swarm = this.#swarm(infoHash, familyOf(address.ip))
     const { object, peer, write, afterPut } = this.#prepareJoin(swarm, address, what)
     const report = (error?: unknown) => {
@@ -225,7 +237,8 @@ export class SwarmKeeper implements Swarms {
     if (what.seed === undefined && event !== 'completed') mark(record, 'seedUnknown')
     // A completed download is counted only once for each client.
     const clientNames = event === 'completed' ? namesOfClient(swarm, peer.name, client) : []
-    const hasCompleted = event === 'completed' && this.#completions.isFirst(clientNames, this.#now())
+    const hasCompleted =
+      event === 'completed' && this.#completions.isFirst(clientNames, this.#now())
     const retryUntil = what.isPublic ? this.#now() + SILENT_MS : undefined
     const object = swarm.objectsOf(peer).at(-1) as SwarmObject
     const afterPut = (error?: unknown) => {
@@ -248,7 +261,9 @@ export class SwarmKeeper implements Swarms {
 
   /** Removes the peer from every object that may have it, including those that stored it before the swarm was split. */
   async #remove(swarm: Swarm, peer: KnownPeer, retryUntil?: number): Promise<void> {
-    const puts = swarm.objectsOf(peer).map((to) => this.#writes.add(to, peer.name, { ...GONE, retryUntil }))
+    const puts = swarm
+      .objectsOf(peer)
+      .map((to) => this.#writes.add(to, peer.name, { ...GONE, retryUntil }))
     await Promise.all(puts).finally(() => swarm.announced(peer, true, this.#now()))
   }
 
@@ -267,7 +282,8 @@ export class SwarmKeeper implements Swarms {
     if (this.isPerClient) return this.#askFor(swarm, requester, want)
     const age = this.#now() - swarm.root.viewedAt
     const mustWait = age > VIEW_STALE_MS || swarm.hasNewcomer || swarm.catchingUp !== undefined
-    if (mustWait) return this.#awaitRefresh(swarm, requester.ip).then(() => swarm.pick(requester, want))
+    if (mustWait)
+      return this.#awaitRefresh(swarm, requester.ip).then(() => swarm.pick(requester, want))
     // This client gets the cached peers, so a failure of the refresh does not concern it.
     if (age > VIEW_MS) this.#reads.refresh(swarm, requester.ip).catch(() => {})
     return swarm.pick(requester, want)
@@ -340,7 +356,9 @@ export class SwarmKeeper implements Swarms {
     while (object !== undefined) {
       const view = await this.#reads.view(object, payload, requester.ip)
       this.#cacheView(object, view, this.#now())
-      lists.push(payload.client.seed ? [...view.leechers, ...view.seeds] : [...view.seeds, ...view.leechers])
+      lists.push(
+        payload.client.seed ? [...view.leechers, ...view.seeds] : [...view.seeds, ...view.leechers]
+      )
       object = object.branches[Math.floor(Math.random() * object.branches.length)]
     }
     return interleave(lists)

@@ -91,7 +91,8 @@ export class ObjectPuts {
   /** Queues the new peers for the branches of the full object. Departures go to the object itself again, because it still holds those peers. */
   #moveToBranches(full: SwarmObject, batch: Batch): void {
     const moved = [...batch.peers].map(async ([name, write]) => {
-      const to = write.record === undefined ? full : (full.swarm.objectsOf({ name }).at(-1) as SwarmObject)
+      const to =
+        write.record === undefined ? full : (full.swarm.objectsOf({ name }).at(-1) as SwarmObject)
       await this.#parts.requeue(to, name, { ...write, onPut: undefined })
     })
     Promise.all(moved).then(() => batch.done.resolve(), batch.done.reject)

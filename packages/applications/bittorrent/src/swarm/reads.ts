@@ -25,9 +25,13 @@ export interface ReadsParts {
   update(object: SwarmObject, view: View, askedAt: number): void
 }
 
-const TOO_MANY = new BittorrentError('SWARM_BUSY', 'too many swarms are being looked up; try again later', {
-  allowed: MAX_READS
-})
+const TOO_MANY = new BittorrentError(
+  'SWARM_BUSY',
+  'too many swarms are being looked up; try again later',
+  {
+    allowed: MAX_READS
+  }
+)
 
 const SOME = { most: VIEW_PEERS }
 const ALL = { ...SOME, all: true }
@@ -47,7 +51,8 @@ export class ObjectReads {
   /** Reads one object. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
   read(object: SwarmObject, ip?: string): Promise<void> {
     const { failed } = object
-    if (failed !== undefined && this.#parts.now() - failed.at < FAILED_MS) return Promise.reject(failed.error)
+    if (failed !== undefined && this.#parts.now() - failed.at < FAILED_MS)
+      return Promise.reject(failed.error)
     object.reading ??= this.#read(object, ip).finally(() => {
       object.reading = undefined
     })
@@ -81,7 +86,9 @@ export class ObjectReads {
     if (isOld(swarm.root, rootMs)) await this.read(swarm.root, ip)
     // Reading an object may reveal more branches, so this continues until there are no old views.
     for (;;) {
-      const old = [...swarm.objects()].filter((object) => object !== swarm.root && isOld(object, othersMs))
+      const old = [...swarm.objects()].filter(
+        (object) => object !== swarm.root && isOld(object, othersMs)
+      )
       if (old.length === 0) return
       await Promise.all(old.slice(0, VIEW_OBJECTS).map((object) => this.read(object, ip)))
     }
@@ -119,7 +126,8 @@ export class ObjectReads {
   async #readOwnCopy(object: SwarmObject): Promise<void> {
     // Such a get has no payload, which some objects need. The caller reports the outage in any case.
     const read = await ownCopy(this.#parts.node, object.key).catch(() => undefined)
-    if (read !== undefined) this.#parts.update(object, viewOf(object, read), Number.NEGATIVE_INFINITY)
+    if (read !== undefined)
+      this.#parts.update(object, viewOf(object, read), Number.NEGATIVE_INFINITY)
   }
 
   /** All peers of an object. An object with other code than swarm.aso.js may return only some. */
@@ -135,10 +143,12 @@ export class ObjectReads {
   async uncached(swarm: Swarm, peers: 'some' | 'all'): Promise<View[]> {
     const views: View[] = []
     for (const object of swarm.objects()) {
-      const view = await this.view(object, peers === 'all' ? ALL : SOME).catch((error: BittorrentError) => {
-        if (error.code === 'SWARM_REFUSED') return NOTHING
-        throw error
-      })
+      const view = await this.view(object, peers === 'all' ? ALL : SOME).catch(
+        (error: BittorrentError) => {
+          if (error.code === 'SWARM_REFUSED') return NOTHING
+          throw error
+        }
+      )
       views.push(view)
       // This adds the object's branches to the loop.
       if (view.branches > 0) swarm.update(object, { ...NOTHING, branches: view.branches }, 0)
@@ -171,7 +181,9 @@ export class ObjectReads {
       if (hasCode(error, 'BUSY')) this.#refused.add(got)
       throw error
     }
-    const got: Promise<GetResult> = whileBusy(() => this.#parts.node.get(key, { payload }).catch(noteRefusal))
+    const got: Promise<GetResult> = whileBusy(() =>
+      this.#parts.node.get(key, { payload }).catch(noteRefusal)
+    )
     return got.finally(() => this.#refused.delete(got))
   }
 }

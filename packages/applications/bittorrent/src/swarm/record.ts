@@ -100,13 +100,20 @@ export function mark(record: Uint8Array, as: keyof typeof MARKS): void {
 export function inheritSeed(record: Uint8Array, replaced: Uint8Array): void {
   const kind = record.length - KIND
   const flags = SEED | MARKS.seedUnknown
-  if (record[kind]! & MARKS.seedUnknown) record[kind] = (record[kind]! & ~flags) | (replaced[kind]! & flags)
+  if (record[kind]! & MARKS.seedUnknown)
+    record[kind] = (record[kind]! & ~flags) | (replaced[kind]! & flags)
 }
 
 /** Parses an object's answer. Returns undefined if it is malformed: an object with third-party code may answer anything. */
 export function readView(value: Value | undefined, family: Family): View | undefined {
   if (!isPlainObject(value)) return undefined
-  const { seeds, leechers, counts, completed = 0, branches = 0 } = value as Readonly<Record<string, Value>>
+  const {
+    seeds,
+    leechers,
+    counts,
+    completed = 0,
+    branches = 0
+  } = value as Readonly<Record<string, Value>>
   if (!isPeers(seeds, family) || !isPeers(leechers, family) || !isCount(completed)) return undefined
   if (!isCount(branches) || branches > MAX_BRANCHES || branches === 1) return undefined
   const [allSeeds, allLeechers] = Array.isArray(counts)
@@ -146,7 +153,12 @@ function peersOf(bytes: Uint8Array, family: Family, seed: boolean): KnownPeer[] 
   for (let at = 0; at < bytes.length; at += width) {
     // `Buffer.from` would take the copy from Node's pool, and each remembered peer could keep 8 KB of that alive.
     const compact = Buffer.alloc(width, bytes.subarray(at, at + width))
-    peers.push({ ...readCompact(bytes, at, family), seed, compact, name: compact.toString('latin1') })
+    peers.push({
+      ...readCompact(bytes, at, family),
+      seed,
+      compact,
+      name: compact.toString('latin1')
+    })
   }
   return peers
 }

@@ -155,7 +155,8 @@ export class Swarm {
       const start = Math.floor(Math.random() * drawn)
       for (let at = 0; at < drawn && picked.length < max; at++)
         take(peers[peers.length - drawn + ((start + at) % drawn)]!, max)
-      for (let at = from; at < peers.length - drawn && picked.length < max; at++) take(peers[at]!, max)
+      for (let at = from; at < peers.length - drawn && picked.length < max; at++)
+        take(peers[at]!, max)
     }
     const [seeds, leechers] = isSample
       ? [rotated(this.#seeds), rotated(this.#leechers)]
@@ -170,7 +171,8 @@ export class Swarm {
       if (isMixed && inFirst < second.length) take(second[inFirst]!, near)
     }
     let inSecond = isMixed ? Math.min(inFirst, second.length) : 0
-    for (; inSecond < second.length && picked.length < near; inSecond++) take(second[inSecond]!, near)
+    for (; inSecond < second.length && picked.length < near; inSecond++)
+      take(second[inSecond]!, near)
     for (const { peer, gone } of this.#recent.values()) {
       if (picked.length >= max) break
       if (!gone && isUseful(peer)) picked.push(peer)

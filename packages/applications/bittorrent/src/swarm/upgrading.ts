@@ -6,7 +6,11 @@ import { hasCode } from '../errors.ts'
 import type { KeeperNode } from './keeper.ts'
 
 /** @param report is told about an object that has kept its code, and continues with that */
-export function upgrading(node: HalleyNode, code: string, report: (line: string) => void): KeeperNode {
+export function upgrading(
+  node: HalleyNode,
+  code: string,
+  report: (line: string) => void
+): KeeperNode {
   const pin = hash('sha256', code)
   const pinned = async <T>(key: string, request: (condition: { pin?: string }) => Promise<T>) => {
     try {
@@ -29,6 +33,8 @@ export function upgrading(node: HalleyNode, code: string, report: (line: string)
         ? node.get(key, options)
         : pinned(key, (more) => node.get(key, { ...options, ...more })),
     put: (key, options) =>
-      options.update ? pinned(key, (more) => node.put(key, { ...options, ...more })) : node.put(key, options)
+      options.update
+        ? pinned(key, (more) => node.put(key, { ...options, ...more }))
+        : node.put(key, options)
   }
 }

@@ -95,18 +95,27 @@ export class WriteBehind implements Swarms {
 
   async allPeers(infoHash: Uint8Array, family: Family, max: number): Promise<SwarmPeer[]> {
     const { keeper, table } = this.#parts
-    const all = await Promise.all([table, keeper].map((store) => store.allPeers(infoHash, family, max)))
+    const all = await Promise.all(
+      [table, keeper].map((store) => store.allPeers(infoHash, family, max))
+    )
     return [...new Map(all.flat().map((peer) => [showEndpoint(peer), peer])).values()]
   }
 
   sample(max: number): Uint8Array[] {
     const all = [...this.#parts.keeper.sample(max), ...this.#parts.table.sample(max)]
-    return [...new Map(all.map((infoHash) => [swarmName(infoHash, 4), infoHash])).values()].slice(0, max)
+    return [...new Map(all.map((infoHash) => [swarmName(infoHash, 4), infoHash])).values()].slice(
+      0,
+      max
+    )
   }
 }
 
 /** Latest first. A deferred peer replaces its stored record only if it has become a seed, because many clients do not say that they still are one. */
-function union(deferred: readonly SwarmPeer[], stored: readonly SwarmPeer[], max: number): SwarmPeer[] {
+function union(
+  deferred: readonly SwarmPeer[],
+  stored: readonly SwarmPeer[],
+  max: number
+): SwarmPeer[] {
   const all = [...stored]
   const added = deferred.filter((peer) => {
     const at = stored.findIndex(({ ip, port }) => port === peer.port && ip === peer.ip)

@@ -68,7 +68,11 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
   readonly #settling: (() => void)[] = []
 
   /** @param put writes a batch or moves its announcements to other batches, and resolves its `done`. If it rejects, so does `done`. */
-  constructor(put: (to: To, batch: Batch) => Promise<unknown>, now: () => number, load = UNHURRIED) {
+  constructor(
+    put: (to: To, batch: Batch) => Promise<unknown>,
+    now: () => number,
+    load = UNHURRIED
+  ) {
     this.#ready = new Backlog(MAX_CONCURRENT_PUTS, load)
     this.#load = load
     this.#put = put
@@ -201,7 +205,9 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
 /** Whether a put has failed because of the network or a lack of CPU. An object that is over its budget gets no retries, which would keep it so. */
 function isTransient(error: unknown): boolean {
   if (!isOutage(error)) return false
-  return error.code === 'SWARM_UNREACHABLE' || error === OVERLOADED || error.details.cause === 'BUSY'
+  return (
+    error.code === 'SWARM_UNREACHABLE' || error === OVERLOADED || error.details.cause === 'BUSY'
+  )
 }
 
 function isAwaited({ awaitedSince }: Batch): boolean {
@@ -219,7 +225,11 @@ function newBatch(): Batch {
 }
 
 function busy(): BittorrentError {
-  return new BittorrentError('SWARM_BUSY', `${MAX_PENDING} announcements are pending; try again later`, {
-    allowed: MAX_PENDING
-  })
+  return new BittorrentError(
+    'SWARM_BUSY',
+    `${MAX_PENDING} announcements are pending; try again later`,
+    {
+      allowed: MAX_PENDING
+    }
+  )
 }

@@ -32,7 +32,10 @@ export class PeerTimes extends Table {
     const direct = this.#find(peers, row, this.#ledger.gateway)
     if (direct !== undefined) return direct
     const gateway = peers.readUInt32BE(row + PEER.gateway)
-    const [toGateway, fromThere] = [this.#ledger.distances.get(gateway), this.#find(peers, row, gateway)]
+    const [toGateway, fromThere] = [
+      this.#ledger.distances.get(gateway),
+      this.#find(peers, row, gateway)
+    ]
     return toGateway === undefined || fromThere === undefined ? undefined : toGateway + fromThere
   }
 

@@ -40,7 +40,15 @@ export const LIST_KINDS = 5
  * Offsets in the record of a peer, after its info-hash. `address` is in compact form; for a browser it is a hash of its peer id. `at` is the
  * time of the announcement in milliseconds, and `gateway` the one that took it.
  */
-export const PEER = { kind: 20, address: 21, at: 39, flags: 45, id: 46, gateway: 66, expiry: 70 } as const
+export const PEER = {
+  kind: 20,
+  address: 21,
+  at: 39,
+  flags: 45,
+  id: 46,
+  gateway: 66,
+  expiry: 70
+} as const
 /**
  * GONE is a tombstone: without it, the announcement in another gateway's log would bring a departed peer back. PUBLIC means that the peer
  * was announced through the DHT.
@@ -113,7 +121,11 @@ export class SwarmIndex extends Rows {
   }
 
   /** One pass, which holds at most twice `count` swarms. */
-  #first(count: number, compare: (a: number, b: number) => number, isWanted = (_: number) => true): Buffer[] {
+  #first(
+    count: number,
+    compare: (a: number, b: number) => number,
+    isWanted = (_: number) => true
+  ): Buffer[] {
     let best: number[] = []
     let last: number | undefined
     const trim = () => {
@@ -130,7 +142,8 @@ export class SwarmIndex extends Rows {
   }
 
   supplyOf(swarm: number, family: Family): Supply {
-    const lengthOf = (kind: number, isSeed: boolean) => this.words[this.listOf(swarm, kind, isSeed) + 1]!
+    const lengthOf = (kind: number, isSeed: boolean) =>
+      this.words[this.listOf(swarm, kind, isSeed) + 1]!
     const count = (isSeed: boolean) =>
       lengthOf(KINDS[family], isSeed) + lengthOf(KINDS[family] + SPARE, isSeed)
     const seeds = count(true)

@@ -25,8 +25,10 @@ export function creditSeeding(sessions: Sessions, report: Report, now: number): 
   // A client that starts to download again can complete again.
   const hadCompleted = (flags & HAS_COMPLETED) !== 0 && (isSeed || event !== 'started')
   const completes = event === 'completed' && isSeed && !hadCompleted
-  const at = (isSeed && event !== 'stopped' ? SEEDS : 0) | (hadCompleted || completes ? HAS_COMPLETED : 0)
-  if (at !== 0 || flags !== 0) sessions.write(client, { start: 0, from: [nowMs, 0], to: [nowMs, 0], at })
+  const at =
+    (isSeed && event !== 'stopped' ? SEEDS : 0) | (hadCompleted || completes ? HAS_COMPLETED : 0)
+  if (at !== 0 || flags !== 0)
+    sessions.write(client, { start: 0, from: [nowMs, 0], to: [nowMs, 0], at })
   // Time counts only if the peer has not expired since its last report, because an expired peer was offered to nobody.
   const hasSeeded = wasSeed && isSeed && nowMs - lastMs <= lifetimeMs
   if (!hasSeeded && !completes) return NOTHING
@@ -35,7 +37,12 @@ export function creditSeeding(sessions: Sessions, report: Report, now: number): 
   // Seconds that the user's other clients have already earned are skipped.
   const secondAt = (ms: number) => Math.max(credited[0], hasSeeded ? Math.floor(ms / 1_000) : 0)
   const from = [secondAt(lastMs), credited[1]] as const
-  const session = { start: 0, from, to: [secondAt(nowMs), from[1] + Number(completes)] as const, at: 0 }
+  const session = {
+    start: 0,
+    from,
+    to: [secondAt(nowMs), from[1] + Number(completes)] as const,
+    at: 0
+  }
   const increase = increaseOf(session)
   if (!isZero(increase)) sessions.raise(name, key, session, torrent)
   return increase

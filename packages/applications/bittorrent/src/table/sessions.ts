@@ -54,11 +54,15 @@ export class Sessions extends Table {
   readonly #ledger: Ledger
   readonly #options: SessionsOptions
   /** The last increase that this gateway has credited, by session. */
-  readonly #credited = new LruMap<string, Session & { readonly account: string; readonly subject: string }>(
-    MAX_INCREASES
-  )
+  readonly #credited = new LruMap<
+    string,
+    Session & { readonly account: string; readonly subject: string }
+  >(MAX_INCREASES)
   /** What was credited twice and not yet taken back, by the hash of the account, and by session. */
-  readonly #excess = new Map<string, Map<string, { readonly twice: Totals; readonly until: number }>>()
+  readonly #excess = new Map<
+    string,
+    Map<string, { readonly twice: Totals; readonly until: number }>
+  >()
 
   constructor(ledger: Ledger, options: SessionsOptions) {
     super({ type: options.type, keyBytes: SESSION.start, recordBytes: SESSION.expiry + 4 })
@@ -67,7 +71,10 @@ export class Sessions extends Table {
   }
 
   static nameOf(account: string, client: string): string {
-    return digestOf(account).slice(0, SESSION.client) + digestOf(client).slice(SESSION.client, SESSION.start)
+    return (
+      digestOf(account).slice(0, SESSION.client) +
+      digestOf(client).slice(SESSION.client, SESSION.start)
+    )
   }
 
   /** The session with this name. `age` is the number of seconds since its last report. */
@@ -100,7 +107,14 @@ export class Sessions extends Table {
     // Consecutive increases are remembered as one range, because the other side of a partition may credit all of it too.
     const before = this.#credited.get(name)
     const isJoined = before?.start === start && before.to[0] === from[0] && before.to[1] === from[1]
-    this.#credited.set(name, { account, subject, start, from: isJoined ? before.from : from, to, at })
+    this.#credited.set(name, {
+      account,
+      subject,
+      start,
+      from: isJoined ? before.from : from,
+      to,
+      at
+    })
     this.#options.credit(account, increase, subject)
   }
 
@@ -110,9 +124,13 @@ export class Sessions extends Table {
 
   /** The amount that was credited to the account twice, and has not been taken back yet. */
   excessOf(account: string): Totals {
-    const sessions = this.hasExcess ? this.#excess.get(digestOf(account).slice(0, SESSION.client)) : undefined
+    const sessions = this.hasExcess
+      ? this.#excess.get(digestOf(account).slice(0, SESSION.client))
+      : undefined
     if (sessions === undefined) return NOTHING
-    return each((index) => sessions.values().reduce((all, { twice }) => all + Math.max(0, twice[index]), 0))
+    return each((index) =>
+      sessions.values().reduce((all, { twice }) => all + Math.max(0, twice[index]), 0)
+    )
   }
 
   override merge(source: Buffer, at: number, isOurs: boolean, now: number): void {
@@ -151,7 +169,10 @@ export class Sessions extends Table {
     const account = name.slice(0, SESSION.client)
     const sessions = this.#excess.get(account) ?? new Map()
     const twice = sum(sessions.get(name)?.twice ?? NOTHING, change)
-    this.#excess.set(account, sessions.set(name, { twice, until: this.#ledger.seconds + TAKE_BACK_SECONDS }))
+    this.#excess.set(
+      account,
+      sessions.set(name, { twice, until: this.#ledger.seconds + TAKE_BACK_SECONDS })
+    )
   }
 
   #takeBack(name: string, theirs: Session): void {

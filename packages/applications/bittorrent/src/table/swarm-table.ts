@@ -68,8 +68,14 @@ export interface ListedPeer extends Partial<Endpoint> {
  * left and not yet expired, and take 116 bytes each. Most peers of the DHT are alone in their swarm, which takes 124 more.
  */
 const STORES = {
-  trackers: { types: { peers: 1, completions: 2, downloads: 5, keys: 8, times: 15 }, maxPeers: 8_000_000 },
-  dht: { types: { peers: 11, completions: 12, downloads: 13, keys: 14, times: 16 }, maxPeers: 500_000 }
+  trackers: {
+    types: { peers: 1, completions: 2, downloads: 5, keys: 8, times: 15 },
+    maxPeers: 8_000_000
+  },
+  dht: {
+    types: { peers: 11, completions: 12, downloads: 13, keys: 14, times: 16 },
+    maxPeers: 500_000
+  }
 } as const
 /** Counts of completed downloads, one for each swarm and gateway: up to 140 bytes each. They outlive the peers, so a flood could pile them up. */
 const MAX_COMPLETION_COUNTS = 4_000_000
@@ -125,7 +131,9 @@ export class SwarmTable implements Swarms, TrackerSwarms {
       if ('browser' in member) this.#publishBrowser()
     }
     // A completed download adds to a count, so an outage must not acknowledge it.
-    return what.event === 'completed' ? this.#ledger.commitLazily(change) : this.#ledger.commitSoft(change)
+    return what.event === 'completed'
+      ? this.#ledger.commitLazily(change)
+      : this.#ledger.commitSoft(change)
   }
 
   /** Other gateways guard a browser's peer id, so they must know of it at once. */
@@ -164,7 +172,8 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     const width = COMPACT_BYTES[want.family]
     const peers = Buffer.allocUnsafe(rows.length * width)
     const { bytes } = this.#peers
-    for (let at = 0; at < rows.length; at++) copy(bytes, rows[at]! + PEER.address, peers, at * width, width)
+    for (let at = 0; at < rows.length; at++)
+      copy(bytes, rows[at]! + PEER.address, peers, at * width, width)
     return { peers, counts: this.index.countsOf(swarm) }
   }
 
@@ -240,7 +249,8 @@ export class SwarmTable implements Swarms, TrackerSwarms {
       const flags = bytes[row + PEER.flags]!
       return {
         name,
-        ...(kind !== KINDS.browser && readCompact(bytes, row + PEER.address, kind === KINDS[4] ? 4 : 6)),
+        ...(kind !== KINDS.browser &&
+          readCompact(bytes, row + PEER.address, kind === KINDS[4] ? 4 : 6)),
         seed: (flags & FLAGS.SEED) !== 0,
         peerId: flags & FLAGS.HAS_ID ? this.#idOf(row) : undefined,
         announcedAt: bytes.readUIntBE(row + PEER.at, 6)
@@ -253,13 +263,18 @@ export class SwarmTable implements Swarms, TrackerSwarms {
    * newer list, so each gateway removes only the peers that announced themselves to it.
    * @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE
    */
-  async endRefused(policy: Record<'admits' | 'denies', (infoHash: Uint8Array) => boolean>): Promise<void> {
+  async endRefused(
+    policy: Record<'admits' | 'denies', (infoHash: Uint8Array) => boolean>
+  ): Promise<void> {
     const { index } = this
     await this.#ledger.commit()
     for (let swarm = index.after(0); swarm !== 0; await setImmediate()) {
       const refused: Uint8Array[] = []
       for (let count = 0; swarm !== 0 && count < PASS_ROWS; count++, swarm = index.after(swarm))
-        if (index.peersOf(swarm) > 0 && !policy.admits(index.bytes.subarray(swarm, swarm + HASH_BYTES)))
+        if (
+          index.peersOf(swarm) > 0 &&
+          !policy.admits(index.bytes.subarray(swarm, swarm + HASH_BYTES))
+        )
           refused.push(index.hashOf(swarm))
       if (refused.length > 0)
         await this.#ledger.commit(() => {
@@ -322,7 +337,8 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     const before = bytes[row + PEER.flags]!
     const isSeed = what.seed ?? (event === 'completed' || (before & FLAGS.SEED) !== 0)
     // A client that starts to download again can complete again.
-    const kept = FLAGS.PUBLIC | FLAGS.HAS_ID | (event === 'started' && !isSeed ? 0 : FLAGS.COMPLETED)
+    const kept =
+      FLAGS.PUBLIC | FLAGS.HAS_ID | (event === 'started' && !isSeed ? 0 : FLAGS.COMPLETED)
     draft[PEER.flags] =
       (before & kept) |
       (isSeed ? FLAGS.SEED : 0) |
@@ -349,7 +365,10 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   /** Records that the peer in the draft has completed a download, or has begun it again. A client's completion is counted once. */
   #recordDownload(infoHash: Uint8Array, { event, client }: Announcement): void {
     const swarm = Buffer.from(infoHash).toString('latin1')
-    const name = Sessions.nameOf(swarm, client ?? this.#peers.draft.toString('latin1', PEER.kind, PEER.at))
+    const name = Sessions.nameOf(
+      swarm,
+      client ?? this.#peers.draft.toString('latin1', PEER.kind, PEER.at)
+    )
     const last = this.#downloads.read(name)
     const session = { start: last?.start ?? 0, from: NOTHING, at: 0 }
     const hasCompleted = last?.to[0] === 1
@@ -374,7 +393,11 @@ export class SwarmTable implements Swarms, TrackerSwarms {
   /** Dates the draft so that it wins over the row, even if another gateway's clock is ahead. */
   #write(row: number): void {
     const { draft, bytes } = this.#peers
-    draft.writeUIntBE(Math.max(this.#ledger.now, bytes.readUIntBE(row + PEER.at, 6) + 1), PEER.at, 6)
+    draft.writeUIntBE(
+      Math.max(this.#ledger.now, bytes.readUIntBE(row + PEER.at, 6) + 1),
+      PEER.at,
+      6
+    )
     draft.writeUInt32BE(this.#ledger.gateway, PEER.gateway)
     this.#ledger.write(this.#peers)
   }
@@ -388,13 +411,21 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     const row = table.find(draft)
     if (row === 0 && table.size >= MAX_COMPLETION_COUNTS) return
     draft.writeUInt32BE(bytes.readUInt32BE(row + COMPLETION.changes) + 1, COMPLETION.changes)
-    draft.writeUInt32BE(Math.max(0, bytes.readUInt32BE(row + COMPLETION.count) + change), COMPLETION.count)
+    draft.writeUInt32BE(
+      Math.max(0, bytes.readUInt32BE(row + COMPLETION.count) + change),
+      COMPLETION.count
+    )
     draft.writeUInt32BE(this.#ledger.seconds + COMPLETED_SECONDS, COMPLETION.expiry)
     this.#ledger.write(table)
   }
 
   /** Peers out of reach are dropped and not replaced, because a search for others could take a whole list. */
-  #pickReachable(infoHash: Uint8Array, swarm: number, requester: Endpoint, want: PeerQuery): number[] {
+  #pickReachable(
+    infoHash: Uint8Array,
+    swarm: number,
+    requester: Endpoint,
+    want: PeerQuery
+  ): number[] {
     const rows = this.#pick(swarm, KINDS[want.family], this.#find(infoHash, requester), want)
     const scope = scopeOf(requester.ip)
     const { bytes } = this.#peers
@@ -411,7 +442,8 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     this.#fill(rows, swarm, kind + SPARE, self, want)
     // A caller may use only the first spares, so they take turns even if all of them fit.
     if (rows.length > listed && rows.length < want.max)
-      for (const isSeed of [true, false]) this.#peers.rotate(this.index.listOf(swarm, kind + SPARE, isSeed))
+      for (const isSeed of [true, false])
+        this.#peers.rotate(this.index.listOf(swarm, kind + SPARE, isSeed))
     return rows
   }
 
@@ -430,7 +462,8 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     const second = this.index.listOf(swarm, kind, seedsFirst === false)
     // A quarter is left to the second list, or leechers of a well-seeded swarm would never meet. Seeds need no seeds.
     const share = seedsFirst === undefined ? 1 / 2 : seedsFirst ? 1 / 4 : 0
-    const others = this.index.words[second + 1]! - (this.#isInList(self, seedsFirst === false) ? 1 : 0)
+    const others =
+      this.index.words[second + 1]! - (this.#isInList(self, seedsFirst === false) ? 1 : 0)
     this.#take(first, room - Math.min(Math.max(0, others), Math.floor(room * share)), self, rows)
     this.#take(second, max - rows.length, self, rows)
   }
@@ -457,7 +490,8 @@ export class SwarmTable implements Swarms, TrackerSwarms {
       row,
       ms: (distances.get(this.#gatewayOf(row)) ?? 0) + NEAR_MS * Math.random()
     }))
-    for (const { row } of ranked.sort((a, b) => a.ms - b.ms).slice(0, count - any.length)) rows.push(row)
+    for (const { row } of ranked.sort((a, b) => a.ms - b.ms).slice(0, count - any.length))
+      rows.push(row)
     rows.push(...any)
   }
 

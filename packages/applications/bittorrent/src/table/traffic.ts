@@ -102,7 +102,10 @@ export class Traffic {
 
   /** Uploaded and downloaded. */
   of(key: string): Totals {
-    const [credited, excess] = [this.#credits.totals.get(key) ?? NOTHING, this.#sessions.excessOf(key)]
+    const [credited, excess] = [
+      this.#credits.totals.get(key) ?? NOTHING,
+      this.#sessions.excessOf(key)
+    ]
     const twins = this.#twins.excessOf(key)
     return each((index) => Math.max(0, credited[index] - excess[index] - twins[index]))
   }
@@ -118,7 +121,8 @@ export class Traffic {
     return this.#ledger.commit(() => {
       const bytes = this.#report(report, name, channel)
       const seeding = creditSeeding(this.#seeding, report, this.#ledger.now)
-      if (!isZero(bytes) || !isZero(seeding)) this.#feed.add(report.key, report.infoHash, bytes, seeding)
+      if (!isZero(bytes) || !isZero(seeding))
+        this.#feed.add(report.key, report.infoHash, bytes, seeding)
     })
   }
 
@@ -155,7 +159,8 @@ export class Traffic {
     const to = each((index) => Math.max(from[index], reported[index]))
     this.#sessions.write(channel, { start, from: reported, to: reported, at })
     const session = { start, from, to, at }
-    const isJoined = jointName !== undefined && (joint !== undefined || report.isLibtorrent === true)
+    const isJoined =
+      jointName !== undefined && (joint !== undefined || report.isLibtorrent === true)
     if (!isJoined && this.#isTwin(report, session)) {
       this.#sessions.write(jointName ?? name, { ...session, from: to })
       return NOTHING
@@ -202,7 +207,8 @@ type Reported = ReturnType<Sessions['read']>
 /** The later of a session's totals and its channel's. The channel is ahead if the client has reported with another key since. */
 function laterOf(session: Reported, ofChannel: Reported): Reported {
   if (session === undefined || ofChannel === undefined) return session ?? ofChannel
-  if (session.start !== ofChannel.start) return session.start > ofChannel.start ? session : ofChannel
+  if (session.start !== ofChannel.start)
+    return session.start > ofChannel.start ? session : ofChannel
   return { ...session, to: each((index) => Math.max(session.to[index], ofChannel.to[index])) }
 }
 

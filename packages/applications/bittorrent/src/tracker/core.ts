@@ -120,7 +120,11 @@ export class TrackerCore {
         ? this.#askFirst(peer, asked)
         : this.#storeFirst(peer, asked))
       if (outage !== undefined) return this.#despiteOutage(offer, asked, outage)
-      this.counts.announced(asked.protocol ?? 'http', peer.ip, asked.peerId && programOf(asked.peerId))
+      this.counts.announced(
+        asked.protocol ?? 'http',
+        peer.ip,
+        asked.peerId && programOf(asked.peerId)
+      )
       return offer
     } finally {
       leave()
@@ -190,8 +194,11 @@ export class TrackerCore {
     const { swarms } = this
     // The tracker object was removed meanwhile.
     if (swarms.admit === undefined) throw TOO_MANY
-    const { offer, outage } = await swarms.admit(asked.infoHash, peer, queryOf(peer, asked), (interval) =>
-      this.#announcementOf(asked, this.#lifetimeMs(interval))
+    const { offer, outage } = await swarms.admit(
+      asked.infoHash,
+      peer,
+      queryOf(peer, asked),
+      (interval) => this.#announcementOf(asked, this.#lifetimeMs(interval))
     )
     return { offer, outage: outage ?? earlierOutage }
   }
@@ -243,7 +250,8 @@ export class TrackerCore {
   #announcementOf(asked: AnnounceRequest, lifetimeMs: number): Announcement {
     const { infoHash, peerId, passkey, event, isSeed: seed, rttMs } = asked
     const isKeyed = this.check(passkey, infoHash)
-    const client = event !== undefined && peerId ? Buffer.from(peerId).toString('latin1') : undefined
+    const client =
+      event !== undefined && peerId ? Buffer.from(peerId).toString('latin1') : undefined
     return { event, seed, client, rttMs, peerId, lifetimeMs, ...(isKeyed && { key: passkey }) }
   }
 
@@ -357,7 +365,8 @@ export class TrackerCore {
     if (isTransient(error)) return this.vary(Math.min(interval, MIN_SECONDS))
     if (!isRefusal(error)) return this.vary(Math.min(interval, RETRY_SECONDS.fault))
     return (
-      (error.details.interval as number | undefined) ?? this.vary(Math.min(interval, RETRY_SECONDS.policy))
+      (error.details.interval as number | undefined) ??
+      this.vary(Math.min(interval, RETRY_SECONDS.policy))
     )
   }
 }

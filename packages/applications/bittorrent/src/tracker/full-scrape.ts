@@ -35,7 +35,9 @@ export class FullScrape {
     }
     answer.then(
       ({ plain }) =>
-        plain.length < FULL_SCRAPE_REUSE.bytes ? drop() : setTimeout(drop, FULL_SCRAPE_REUSE.ms).unref(),
+        plain.length < FULL_SCRAPE_REUSE.bytes
+          ? drop()
+          : setTimeout(drop, FULL_SCRAPE_REUSE.ms).unref(),
       drop
     )
     this.#answer = answer
@@ -69,7 +71,10 @@ export class FullScrape {
       parts.push(Buffer.from(distinct.join(''), 'latin1'))
       if (count >= STEP) await setImmediate()
     }
-    const plain = Buffer.concat([...parts, Buffer.from(`e5:flagsd20:min_request_intervali${MIN_SECONDS}eee`)])
+    const plain = Buffer.concat([
+      ...parts,
+      Buffer.from(`e5:flagsd20:min_request_intervali${MIN_SECONDS}eee`)
+    ])
     return { plain, gzipped: await promisify(gzip)(plain, { level: 1 }) }
   }
 }

@@ -20,7 +20,8 @@ export function parseAnnounce(query: string): HttpAnnouncement {
   const parameters = parametersOf(query)
   // The tracker's URL may have parameters of its own, to which the client appends. So the last value of a name is the client's.
   const last = (name: string) => parameters.get(name)?.at(-1)
-  if (new Set(parameters.get('info_hash')).size > 1) throw refused('one info_hash at a time can be announced')
+  if (new Set(parameters.get('info_hash')).size > 1)
+    throw refused('one info_hash at a time can be announced')
   const infoHash = parseHash(last('info_hash'), 'info_hash')
   const peerId = parseHash(last('peer_id'), 'peer_id')
   const port = parseInteger(last('port'), 'port')
@@ -48,7 +49,8 @@ export function parseAnnounce(query: string): HttpAnnouncement {
 export function parseScrape(query: string): Uint8Array[] {
   const hashes = parametersOf(query).get('info_hash') ?? []
   // Transmission recognizes the first words, and then asks for fewer swarms.
-  if (hashes.length > MAX_SCRAPES) throw refused(`GET string too long: at most ${MAX_SCRAPES} swarms at once`)
+  if (hashes.length > MAX_SCRAPES)
+    throw refused(`GET string too long: at most ${MAX_SCRAPES} swarms at once`)
   return hashes.map((text) => parseHash(text, 'info_hash'))
 }
 

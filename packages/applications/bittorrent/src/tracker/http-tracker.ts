@@ -85,7 +85,8 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
   server.on('upgrade', (request, socket, head) => {
     // WebSockets stay open, so web-tracker.ts limits them separately, by the client's address even behind a proxy.
     releaseConnection(socket)
-    if (web === undefined || request.socket.remoteAddress === undefined) return void socket.destroy()
+    if (web === undefined || request.socket.remoteAddress === undefined)
+      return void socket.destroy()
     try {
       web.upgrade(request, socket, head, visitorOf(proxies, request))
     } catch (error) {
@@ -124,7 +125,10 @@ async function announce(
   // A tracker object may have chosen these.
   const others = usable(otherPeers)
   const lists = family === 4 ? { 4: offer.peers, 6: others } : { 4: others, 6: offer.peers }
-  const compact = { peers: lists[4], ...((family === 6 || lists[6].length > 0) && { peers6: lists[6] }) }
+  const compact = {
+    peers: lists[4],
+    ...((family === 6 || lists[6].length > 0) && { peers6: lists[6] })
+  }
   return {
     'warning message': proxies.suspect(ip, () => countAt(ip, offer.peers)),
     ...intervals(core, core.intervalOf(offer)),
@@ -148,7 +152,12 @@ function countAt(ip: string, peers: Buffer): number {
 }
 
 /** The peers of the client's other IP version, without the client itself, and without those that would cost it its list (`peerList`). */
-function usableOf(core: TrackerCore, peers: Buffer, family: Family, client: HttpAnnouncement): Buffer {
+function usableOf(
+  core: TrackerCore,
+  peers: Buffer,
+  family: Family,
+  client: HttpAnnouncement
+): Buffer {
   if (peers.length === 0) return peers
   const name = clientName(client.peerId, client.port)
   const needsIds = !client.compact && client.ids

@@ -8,7 +8,14 @@ import { placesForOther, type Supply } from '../dual-stack.ts'
 import { BittorrentError } from '../errors.ts'
 import { MAX_WAIT_MS } from '../load/backlog.ts'
 import type { SwarmKeeper } from '../swarm/keeper.ts'
-import type { Announcement, Offer, PeerQuery, SwarmCounts, Swarms, TrackerSwarms } from '../swarms.ts'
+import type {
+  Announcement,
+  Offer,
+  PeerQuery,
+  SwarmCounts,
+  Swarms,
+  TrackerSwarms
+} from '../swarms.ts'
 import { MAX_PEER_IDS } from './limits.ts'
 
 /** How long a client waits for an object: for its turn, and then for the request itself. */
@@ -34,7 +41,8 @@ export class ObjectSwarms implements TrackerSwarms {
   }
 
   announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void> {
-    if (what.peerId !== undefined) this.#peerIds.set(nameOf(infoHash, peer), Uint8Array.from(what.peerId))
+    if (what.peerId !== undefined)
+      this.#peerIds.set(nameOf(infoHash, peer), Uint8Array.from(what.peerId))
     return inTime(this.#swarms.announce(infoHash, peer, what), WAIT_MS)
   }
 
@@ -52,7 +60,11 @@ export class ObjectSwarms implements TrackerSwarms {
   }
 
   /** Each IP version has an object of its own. */
-  async placesForOther(infoHash: Uint8Array, requester: Endpoint, want: PeerQuery): Promise<number> {
+  async placesForOther(
+    infoHash: Uint8Array,
+    requester: Endpoint,
+    want: PeerQuery
+  ): Promise<number> {
     if (want.max === 0 || !this.#combines) return 0
     const supplyOf = async (query: PeerQuery): Promise<Supply> => {
       const peers = await inTime(this.#swarms.peers(infoHash, requester, query), WAIT_MS)

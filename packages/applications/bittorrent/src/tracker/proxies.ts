@@ -31,7 +31,13 @@ const VENDOR_HEADERS = [
   'x-azure-clientip'
 ]
 /** Headers that only a proxy sends, even one that names no client. */
-const PROXY_HEADERS = ['forwarded', 'via', 'x-forwarded-host', 'x-forwarded-proto', 'x-forwarded-server']
+const PROXY_HEADERS = [
+  'forwarded',
+  'via',
+  'x-forwarded-host',
+  'x-forwarded-proto',
+  'x-forwarded-server'
+]
 
 const NO_ADDRESS = 'a proxy did not pass on your address in X-Forwarded-For'
 
@@ -60,7 +66,8 @@ export class Proxies {
   /** The address at which other peers find the client. @throws BittorrentError TRACKER_REFUSED */
   clientOf({ socket, headers }: Request): string {
     const hops = allHopsOf(headers)
-    const hidesClient = hops.length === 0 && PROXY_HEADERS.some((name) => headers[name] !== undefined)
+    const hidesClient =
+      hops.length === 0 && PROXY_HEADERS.some((name) => headers[name] !== undefined)
     let sender = canonicalIp(socket.remoteAddress ?? '::')
     for (const [at, hop] of (hidesClient ? ['unknown'] : hops.toReversed()).entries()) {
       const address = addressIn(hop)
@@ -70,7 +77,8 @@ export class Proxies {
       if (!this.#isProxy(sender)) {
         if (at > 0 && scopeOf(sender) === SCOPES.internet) {
           // A company's proxy names a private address. A public one suggests a CDN that is not listed.
-          if (named !== undefined && scopeOf(named) === SCOPES.internet) this.#warnings.doubtful(sender)
+          if (named !== undefined && scopeOf(named) === SCOPES.internet)
+            this.#warnings.doubtful(sender)
           break
         }
         this.#warnings.unlisted(sender)

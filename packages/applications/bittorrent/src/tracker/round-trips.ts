@@ -11,7 +11,9 @@ import { TIMING } from './limits.ts'
 export class ClientTimes {
   readonly #now: () => number
   /** `ms` is infinite if a probe has had no reply. */
-  readonly #times = new LruMap<string, { ms: number | Promise<number>; readonly at: number }>(TIMING.clients)
+  readonly #times = new LruMap<string, { ms: number | Promise<number>; readonly at: number }>(
+    TIMING.clients
+  )
   #probes = 0
 
   constructor(now: () => number) {
@@ -19,7 +21,11 @@ export class ClientTimes {
   }
 
   /** @param sampleMs a time that is at least one round trip */
-  async of(client: Endpoint, sampleMs: number | undefined, mayProbe: boolean): Promise<number | undefined> {
+  async of(
+    client: Endpoint,
+    sampleMs: number | undefined,
+    mayProbe: boolean
+  ): Promise<number | undefined> {
     const name = showEndpoint(client)
     let time = this.#times.get(name)
     if (time === undefined || this.#now() - time.at > TIMING.keptMs) {
@@ -36,7 +42,10 @@ export class ClientTimes {
   /** A long time may be due to a pause of the gateway or the client, and so is measured again. */
   async #shortest(client: Endpoint, sampleMs: number | undefined): Promise<number> {
     const times = sampleMs === undefined ? [] : [sampleMs]
-    while (times.length < TIMING.samples && times.every((ms) => ms > TIMING.shortMs && Number.isFinite(ms)))
+    while (
+      times.length < TIMING.samples &&
+      times.every((ms) => ms > TIMING.shortMs && Number.isFinite(ms))
+    )
       times.push(await this.#probe(client))
     return Math.min(...times)
   }

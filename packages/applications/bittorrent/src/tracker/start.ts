@@ -60,7 +60,11 @@ export async function startTracker(options: TrackerOptions): Promise<Tracker> {
   const trustedProxies = new Proxies(proxies, options.proxyWarnings)
   const endpoints = await Promise.all([...new Set([listen].flat())].map(resolveEndpoint))
   if (endpoints.length === 0) throw invalidAddress('', 'a tracker needs an address')
-  const core = new TrackerCore({ ...options, acceptsLocal: privatePeers(endpoints, steadyMs), now: steadyMs })
+  const core = new TrackerCore({
+    ...options,
+    acceptsLocal: privatePeers(endpoints, steadyMs),
+    now: steadyMs
+  })
   const random = [randomBytes(16).toString('base64url')]
   const ids = new ConnectionIds(options.secrets ?? (() => random))
   const sockets = options.load?.udp()
@@ -80,7 +84,12 @@ export async function startTracker(options: TrackerOptions): Promise<Tracker> {
         ({ ip, port }) => familyOf(ip) === 4 && port === endpoint.port && port !== 0
       )
       const isDualStack = endpoint.ip === '::' && !hasIpv4Listener
-      const server = httpTracker(core, { proxies: trustedProxies, web, fullScrape, load: options.load })
+      const server = httpTracker(core, {
+        proxies: trustedProxies,
+        web,
+        fullScrape,
+        load: options.load
+      })
       opened.push(await listenBoth(server, udp, endpoint, isDualStack, sockets?.listen))
     }
   } catch (error) {

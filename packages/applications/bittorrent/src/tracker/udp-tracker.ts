@@ -82,7 +82,9 @@ export class UdpTracker {
   /** Only a client that has proven its address is told what is wrong. */
   #refuse(packet: Buffer, from: Client, now: number): void {
     const isProven =
-      from.port !== 0 && packet.length >= HEAD_BYTES && this.#ids.age(packet, from, now) !== undefined
+      from.port !== 0 &&
+      packet.length >= HEAD_BYTES &&
+      this.#ids.age(packet, from, now) !== undefined
     if (isProven) from.send(failed(packet, this.#core.reasonOf(MALFORMED)))
     else this.#core.counts.add('trackerDropped')
   }
@@ -158,7 +160,11 @@ export class UdpTracker {
         leave()
         const isAccepted = answer!.readUInt32BE() === ANNOUNCE
         if (isAccepted && error !== undefined) {
-          const offer = this.#core.offerInOutage(peerOf(packet, from), requestOf(packet, from), error)
+          const offer = this.#core.offerInOutage(
+            peerOf(packet, from),
+            requestOf(packet, from),
+            error
+          )
           this.#send(
             packet,
             from,

@@ -23,7 +23,9 @@ const PARAMETERS = ['passkey', 'torrent_pass', 'pid', 'pk', 'authkey'].map(
 export function parseUrl(url: string): TrackerUrl {
   const mark = url.indexOf('?')
   const query = mark < 0 ? '' : url.slice(mark + 1)
-  const segments = (mark < 0 ? url : url.slice(0, mark)).split('/').filter((segment) => segment !== '')
+  const segments = (mark < 0 ? url : url.slice(0, mark))
+    .split('/')
+    .filter((segment) => segment !== '')
   const at = segments.findLastIndex((segment) => ACTION.test(segment))
   const named = ACTION.exec(segments[at] ?? '')?.[1]?.toLowerCase() as TrackerUrl['action']
   const action = named ?? (/(?:^|&)peer_id=/.test(query) ? 'announce' : undefined)

@@ -100,7 +100,9 @@ export class WebTracker {
       }
       if (this.#connections.add(connection).size === 1)
         this.#ledger.listen((message) => this.#receive(message))
-      socket.on('message', (data) => this.#serve(connection, String(data)).catch(this.#core.counts.fault))
+      socket.on('message', (data) =>
+        this.#serve(connection, String(data)).catch(this.#core.counts.fault)
+      )
       answerPings(socket)
       socket.on('pong', () => {
         connection.isAlive = true
@@ -127,7 +129,11 @@ export class WebTracker {
       const infoHash = place.slice(0, 20)
       if (this.#core.rules.admits(Buffer.from(infoHash, 'latin1'))) continue
       this.#leave(connection, place)
-      this.#reply(connection, { action: 'announce', info_hash: infoHash, 'failure reason': UNREGISTERED })
+      this.#reply(connection, {
+        action: 'announce',
+        info_hash: infoHash,
+        'failure reason': UNREGISTERED
+      })
     }
   }
 
@@ -165,11 +171,18 @@ export class WebTracker {
       // Clients close a socket that sends no action, and show a failure only with the info-hash of their torrent.
       const action = json.action === 'scrape' ? 'scrape' : 'announce'
       const infoHash = typeof json.info_hash === 'string' ? json.info_hash.slice(0, 20) : undefined
-      this.#reply(connection, { action, info_hash: infoHash, 'failure reason': this.#core.reasonOf(error) })
+      this.#reply(connection, {
+        action,
+        info_hash: infoHash,
+        'failure reason': this.#core.reasonOf(error)
+      })
     }
   }
 
-  async #announce(connection: Connection, request: WebRequest & { type: 'announce' }): Promise<void> {
+  async #announce(
+    connection: Connection,
+    request: WebRequest & { type: 'announce' }
+  ): Promise<void> {
     const { ip, passkey, places, claims } = connection
     const { infoHash, peerId, event, isSeed, offers } = request
     const place = placeOf(infoHash, peerId)
@@ -183,16 +196,21 @@ export class WebTracker {
     if (!this.#connections.has(connection)) return
     if (!places.has(place) && places.size >= WEB.swarms)
       throw refused(`at most ${WEB.swarms} torrents on one connection`)
-    const stored = this.#core.store({ ip, port: 0 }, { ...request, passkey }, WEB.lifetimeMs, (what) => {
-      if (event === 'stopped' && !places.has(place)) return this.#ledger.commitLazily()
-      this.#places.get(place)?.places.delete(place)
-      if (event === 'stopped') this.#places.delete(place)
-      else {
-        this.#places.set(place, connection)
-        places.add(place)
+    const stored = this.#core.store(
+      { ip, port: 0 },
+      { ...request, passkey },
+      WEB.lifetimeMs,
+      (what) => {
+        if (event === 'stopped' && !places.has(place)) return this.#ledger.commitLazily()
+        this.#places.get(place)?.places.delete(place)
+        if (event === 'stopped') this.#places.delete(place)
+        else {
+          this.#places.set(place, connection)
+          places.add(place)
+        }
+        return this.#table.announce(infoHash, { browser: peerId }, what)
       }
-      return this.#table.announce(infoHash, { browser: peerId }, what)
-    })
+    )
     const outage = await stored.then(() => undefined, tolerateOutage)
     const max = event === 'stopped' ? 0 : offers.length
     const { ids, counts } = this.#table.browsers(infoHash, peerId, { max, seedsFirst: !isSeed })
@@ -200,9 +218,15 @@ export class WebTracker {
     if (outage !== undefined && (ids.length === 0 || event === 'completed')) throw outage
     if (outage === undefined) this.#core.counts.announced('websocket', ip, programOf(peerId))
     else this.#core.counts.add('trackerFailures')
-    const interval = this.#core.vary(Math.min(this.#core.rules.settings.interval, WEB.intervalSeconds))
+    const interval = this.#core.vary(
+      Math.min(this.#core.rules.settings.interval, WEB.intervalSeconds)
+    )
     const answer = { interval, complete: counts.seeds, incomplete: counts.leechers }
-    this.#reply(connection, { action: 'announce', info_hash: infoHash.toString('latin1'), ...answer })
+    this.#reply(connection, {
+      action: 'announce',
+      info_hash: infoHash.toString('latin1'),
+      ...answer
+    })
     await Promise.all(ids.map((to, at) => this.#signal(request, to, 'offer', offers[at] as Signal)))
   }
 
@@ -230,7 +254,8 @@ export class WebTracker {
       connection.socket.ping()
       // Time is counted in polls, so that a pause of this process is not mistaken for the client's silence.
       const isSilent = () => !connection.isAlive && this.#connections.has(connection)
-      for (let polls = 0; polls < WEB.probePolls && isSilent(); polls++) await setTimeout(WEB.pollMs)
+      for (let polls = 0; polls < WEB.probePolls && isSilent(); polls++)
+        await setTimeout(WEB.pollMs)
       connection.probe = undefined
       if (connection.isAlive && this.#connections.has(connection)) return true
       connection.socket.terminate()
@@ -242,7 +267,10 @@ export class WebTracker {
   }
 
   // The peer id is not compared with the connection's, because some versions of libtorrent answer with another one.
-  #answer({ passkey }: Connection, request: WebRequest & { type: 'answer' }): Promise<void> | undefined {
+  #answer(
+    { passkey }: Connection,
+    request: WebRequest & { type: 'answer' }
+  ): Promise<void> | undefined {
     this.#core.check(passkey, request.infoHash)
     return this.#signal(request, request.to, 'answer', request.answer)
   }
@@ -260,7 +288,12 @@ export class WebTracker {
     { offerId, sdp }: Signal
   ): Promise<void> | undefined {
     const sender = { info_hash: infoHash.toString('latin1'), peer_id: peerId.toString('latin1') }
-    const text = JSON.stringify({ action: 'announce', ...sender, offer_id: offerId, [type]: { type, sdp } })
+    const text = JSON.stringify({
+      action: 'announce',
+      ...sender,
+      offer_id: offerId,
+      [type]: { type, sdp }
+    })
     const receiver = this.#places.get(placeOf(infoHash, to))
     this.#core.counts.add('trackerSignals')
     if (receiver === undefined || this.#table.announcedElsewhere(infoHash, to) !== undefined)
@@ -282,7 +315,11 @@ export class WebTracker {
     const end = TIME_BYTES + PLACE_BYTES
     const place = message.toString('latin1', TIME_BYTES, end)
     const receiver = this.#places.get(place)
-    if (receiver === undefined || this.#ledger.now - message.readUIntBE(0, TIME_BYTES) > WEB.signalMs) return
+    if (
+      receiver === undefined ||
+      this.#ledger.now - message.readUIntBE(0, TIME_BYTES) > WEB.signalMs
+    )
+      return
     if (message.length > end) this.#send(receiver, message.toString('utf8', end))
     else
       void this.#probe(receiver).then(

@@ -13,7 +13,9 @@ test('the peers behind one public address take turns, beside its latest seed and
   const seen = new Set<number>()
   // A peer misses all 100 draws with a probability below 1e-17.
   for (let draw = 0; draw < 100; draw++) {
-    const ports = (await swarms.peers(HASH, REQUESTER, { max: 50, family: 4 })).map(({ port }) => port)
+    const ports = (await swarms.peers(HASH, REQUESTER, { max: 50, family: 4 })).map(
+      ({ port }) => port
+    )
     assert.deepEqual([ports.length, new Set(ports).size, ports.slice(0, 2)], [4, 4, [3, 8]])
     for (const port of ports) seen.add(port)
   }

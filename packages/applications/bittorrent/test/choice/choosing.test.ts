@@ -23,7 +23,10 @@ const leecher = (port: number, ip?: string): SwarmPeer => ({ ...atPort(port, ip)
 test('a public address or /64 has four places, and a private one any number', () => {
   const kept = (ipOf: (at: number) => string) =>
     portsOf(withoutSpares(range(6).map((at) => atPort(at, ipOf(at)))))
-  assert.deepEqual([kept(() => '203.0.113.1'), kept((at) => `2001:db8::${at}`)], [range(4), range(4)])
+  assert.deepEqual(
+    [kept(() => '203.0.113.1'), kept((at) => `2001:db8::${at}`)],
+    [range(4), range(4)]
+  )
   assert.deepEqual([kept(() => '10.0.0.1'), kept((at) => `203.0.113.${at}`)], [range(6), range(6)])
 })
 
@@ -83,16 +86,30 @@ test('peers of the other IP version come last, unless the client asks by HTTP ov
   const orders = (ip: string, protocol: 'udp' | 'http') =>
     new Set(range(60).map(() => portsOf(peersFor({ ...CLIENT, ip, protocol }, candidates)).join()))
   assert.deepEqual(
-    [orders('192.0.2.1', 'udp'), orders('192.0.2.1', 'http'), orders('::1', 'udp'), orders('::1', 'http')],
+    [
+      orders('192.0.2.1', 'udp'),
+      orders('192.0.2.1', 'http'),
+      orders('::1', 'udp'),
+      orders('::1', 'http')
+    ],
     [new Set(['4,6']), new Set(['4,6']), new Set(['6,4']), new Set(['4,6', '6,4'])]
   )
 })
 
 test('a client gets the first wanted peers of its IP version, each once', () => {
   const mapped = { ip: '::ffff:10.0.0.1', port: 65_535, seed: true }
-  const reply = [{ ip: '2001:DB8::1', port: 1 }, mapped, mapped, { ...atPort(1), seed: 1 }, atPort(3), null]
+  const reply = [
+    { ip: '2001:DB8::1', port: 1 },
+    mapped,
+    mapped,
+    { ...atPort(1), seed: 1 },
+    atPort(3),
+    null
+  ]
   assert.deepEqual(readReply(reply, CLIENT), [{ ...atPort(65_535), seed: true }, leecher(1)])
-  assert.deepEqual(readReply(reply.slice(0, -1), { ...CLIENT, ip: '::1' }), [leecher(1, '2001:db8::1')])
+  assert.deepEqual(readReply(reply.slice(0, -1), { ...CLIENT, ip: '::1' }), [
+    leecher(1, '2001:db8::1')
+  ])
   for (const [interval, seconds] of [
     [1, 1],
     [86_400, 86_400],
@@ -106,7 +123,12 @@ test('a client gets the first wanted peers of its IP version, each once', () => 
 })
 
 test('any other answer is a mistake', () => {
-  const items = [null, { ip: 'peer.example', port: 1 }, { ip: ['10.0.0.1'], port: 1 }, { ip: '10.0.0.1' }]
+  const items = [
+    null,
+    { ip: 'peer.example', port: 1 },
+    { ip: ['10.0.0.1'], port: 1 },
+    { ip: '10.0.0.1' }
+  ]
   const replies = [
     ...[...items, ...[0, 65_536, 1.5].map((port) => atPort(port))].map((item) => [item]),
     ...[0, 86_401, '60', Number.NaN].map((interval) => ({ peers: [], interval })),
@@ -114,12 +136,20 @@ test('any other answer is a mistake', () => {
     ...[undefined, null, 'peers', {}, { peers: 'all' }]
   ]
   for (const reply of replies)
-    assert.throws(() => readReply(reply as Value, CLIENT), { code: 'SWARM_REFUSED' }, JSON.stringify(reply))
+    assert.throws(
+      () => readReply(reply as Value, CLIENT),
+      { code: 'SWARM_REFUSED' },
+      JSON.stringify(reply)
+    )
 })
 
 test('what an object declares', async () => {
   const declared = async (fields: string, isDeploy = true) => {
-    const { code: _, ...rest } = await checkTrackerCode(`export default { ${fields} }`, Date.now, isDeploy)
+    const { code: _, ...rest } = await checkTrackerCode(
+      `export default { ${fields} }`,
+      Date.now,
+      isDeploy
+    )
     return rest
   }
   const [chooser, keeper] = [true, false].map((perClient) => ({
@@ -155,7 +185,10 @@ test('what an object declares', async () => {
     ['dualStack: false, onUpdate() {}', /remove "dualStack"/]
   ] as const)
     await assert.rejects(declared(wrong), { code: 'CODE_INVALID', message })
-  await assert.rejects(declared('perClient: true, onGet() { comet.deleteSelf(); return [] }'), /deleteSelf/)
+  await assert.rejects(
+    declared('perClient: true, onGet() { comet.deleteSelf(); return [] }'),
+    /deleteSelf/
+  )
   await assert.rejects(
     declared('perClient: true, onGet: ({ payload }) => payload.client.seed ? [] : misspelt'),
     /misspelt/
@@ -194,7 +227,11 @@ test('a state that outgrows a limit is reset, unless the object fails without it
     ['this.runs', 'this.text'],
     ['local.runs', 'local.text']
   ]) {
-    const { inTurn, reports } = counting(t, `${text} = 'x'.repeat(400_000 * ${count} * client.port)`, count)
+    const { inTurn, reports } = counting(
+      t,
+      `${text} = 'x'.repeat(400_000 * ${count} * client.port)`,
+      count
+    )
     assert.deepEqual(await inTurn([1, 3, 1, 1, 1]), [1, 'SWARM_REFUSED', 2, 1, 2])
     assert.deepEqual(reports, ['failed', 'reset'])
   }
@@ -215,10 +252,16 @@ test('beyond 16 MiB, the states that were used least recently begin again', asyn
 })
 
 test('an object’s lines are logged, and one that is replaced serves only the clients that wait', async (t) => {
-  const { chooser, runs, reports } = counting(t, `if (this.runs === 2) { comet.log('a'); comet.log('b') }`)
+  const { chooser, runs, reports } = counting(
+    t,
+    `if (this.runs === 2) { comet.log('a'); comet.log('b') }`
+  )
   const waiting = [runs(1), runs(1)]
   const settled = chooser.settle()
-  assert.deepEqual([await Promise.all([...waiting, runs(1)]), reports], [[1, 2, 'SWARM_BUSY'], ['a; b']])
+  assert.deepEqual(
+    [await Promise.all([...waiting, runs(1)]), reports],
+    [[1, 2, 'SWARM_BUSY'], ['a; b']]
+  )
   await settled
 })
 
@@ -264,7 +307,11 @@ test('a client of the DHT is stored although a busy node does not read its swarm
 test('swarms take turns, and a crowded swarm or address leaves room for the others', async () => {
   const turns = new Turns()
   const served: string[] = []
-  const fill = (swarmOf: (at: number) => string, addressOf: (at: number) => number, most = SLOTS) => {
+  const fill = (
+    swarmOf: (at: number) => string,
+    addressOf: (at: number) => number,
+    most = SLOTS
+  ) => {
     let at = 0
     try {
       for (; at < most; at++) {
@@ -317,19 +364,29 @@ test('proximity: the edges of what is near, and of a swarm that counts as timed'
     range(length).map((port) => ({ ...atPort(port), seed, ...(rttMs !== undefined && { rttMs }) }))
   const offered = (swarm: SwarmPeer[], rttMs: number | undefined, wanted = 200) =>
     nearPeers({ ...CLIENT, wanted, ...(rttMs !== undefined && { rttMs }) }, swarm)
-  assert.equal(offered([...at(16, 5 + PROXIMITY.nearMs), ...at(16, 6 + PROXIMITY.nearMs)], 5).length, 18)
+  assert.equal(
+    offered([...at(16, 5 + PROXIMITY.nearMs), ...at(16, 6 + PROXIMITY.nearMs)], 5).length,
+    18
+  )
   assert.deepEqual(
     [30, 31].map((others) => offered([...at(10, 5), ...at(others)], 5).length),
     [12, 41]
   )
-  assert.deepEqual(offered([...at(1, 300, true), ...at(1, 200, true), ...at(9, 5)], 5, 1), at(1, 200, true))
+  assert.deepEqual(
+    offered([...at(1, 300, true), ...at(1, 200, true), ...at(9, 5)], 5, 1),
+    at(1, 200, true)
+  )
   assert.deepEqual(offered([...at(50, 5), ...at(1, 300, true)], undefined, 1), at(1, 300, true))
   assert.ok(new Set(range(50).map(() => offered(at(50, 5), 5, 1)[0]!.port)).size > 1)
   t.mock.timers.enable({ apis: ['setTimeout'] })
   const isAtOnce = (client: object, swarm: SwarmPeer[]) =>
     Array.isArray(NEAR_PEERS.choose(hash(1), { ...CLIENT, ...client }, swarm))
   assert.deepEqual(
-    [isAtOnce({ rttMs: PROXIMITY.nearMs }, at(1)), isAtOnce({}, at(1)), isAtOnce({ rttMs: 300 }, [])],
+    [
+      isAtOnce({ rttMs: PROXIMITY.nearMs }, at(1)),
+      isAtOnce({}, at(1)),
+      isAtOnce({ rttMs: 300 }, [])
+    ],
     [true, true, true]
   )
 })

@@ -44,69 +44,107 @@ test('a gateway', async (t) => {
     }
   )
 
-  await t.test('logs no refusal that an object which keeps its peers has made on purpose', async () => {
-    await admin.deploy('export default { onPut: () => null, onUpdate: () => null }')
-    assert.deepEqual([(await announce(randomBytes(20), '192.0.2.1', 1)).failure, notices], ['refused', []])
-  })
-
-  await t.test('offers the other IP version only by HTTP, whatever the object returns', async () => {
-    await admin.deploy(choosing("[{ ip: '2001:db8::9', port: 8 }, { ip: '192.0.2.9', port: 9 }]"))
-    for (const ip of ['192.0.2.1', '2001:db8::1'])
-      assert.deepEqual((await announce(randomBytes(20), ip, 0)).offered, ['192.0.2.9:9', '[2001:db8::9]:8'])
-    for (const way of ways.slice(0, 2)) assert.deepEqual(await way.ask(randomBytes(20)), [9], way.name)
-  })
-
-  await t.test('shows an object four peers of an address, and a sample only if it asks for one', async () => {
-    const hash = randomBytes(20)
-    await Promise.all(range(60).map((at) => announce(hash, at > 6 ? `198.18.0.${at}` : '203.0.113.1', at)))
-    for (const [perClient, seen] of [
-      ['true, sample: 5', 58],
-      ['{ sample: 5 }', 5]
-    ] as const) {
-      await admin.deploy(choosing("[{ ip: '192.0.2.9', port: peers.length }]", perClient))
-      assert.deepEqual(await ways[1].ask(hash), [seen])
+  await t.test(
+    'logs no refusal that an object which keeps its peers has made on purpose',
+    async () => {
+      await admin.deploy('export default { onPut: () => null, onUpdate: () => null }')
+      assert.deepEqual(
+        [(await announce(randomBytes(20), '192.0.2.1', 1)).failure, notices],
+        ['refused', []]
+      )
     }
-  })
+  )
 
-  await t.test('passes on an object’s interval and refusal, and removes a refused client', async () => {
-    const refusal = "{ refuse: 'später', interval: 120 }"
-    await admin.deploy(
-      choosing(`client.port === 2 ? ${refusal} : client.port === 3 ? misspelt : { peers, interval: 30 }`)
-    )
-    const hash = randomBytes(20)
-    assert.partialDeepStrictEqual(await announce(hash, '192.0.2.1', 1), { interval: 30, 'min interval': 30 })
-    const {
-      failure,
-      interval,
-      'min interval': least,
-      'retry in': retry
-    } = await announce(hash, '192.0.2.2', 2)
-    assert.deepEqual([failure, interval, least, retry], ['später', 120, 60, undefined])
-    await using udp = new UdpClient(gateway.tracker)
-    const id = await udp.connect()
-    assert.equal((await udp.announce(id, hash, 1)).rest.readUInt32BE(), 30)
-    assert.equal(String((await udp.announce(id, hash, 2)).rest), 'später')
-    assert.deepEqual([(await scrape(hash)).incomplete, notices], [2, []])
-    assert.partialDeepStrictEqual(await announce(hash, '192.0.2.3', 3), { failure: 'refused', interval: 300 })
-    assert.deepEqual([(await scrape(hash)).incomplete, notices.splice(0).length], [3, 1])
-  })
+  await t.test(
+    'offers the other IP version only by HTTP, whatever the object returns',
+    async () => {
+      await admin.deploy(choosing("[{ ip: '2001:db8::9', port: 8 }, { ip: '192.0.2.9', port: 9 }]"))
+      for (const ip of ['192.0.2.1', '2001:db8::1'])
+        assert.deepEqual((await announce(randomBytes(20), ip, 0)).offered, [
+          '192.0.2.9:9',
+          '[2001:db8::9]:8'
+        ])
+      for (const way of ways.slice(0, 2))
+        assert.deepEqual(await way.ask(randomBytes(20)), [9], way.name)
+    }
+  )
 
-  await t.test('keeps out a refused first seed that is not told why, and logs that once', async () => {
-    const [dht] = ways
-    const joins = [
-      (hash: Buffer) => announce(hash, '192.0.2.1', 1, '&left=0&numwant=0'),
-      (hash: Buffer) => dht.announce(hash, 1)
-    ]
-    for (const join of joins) {
-      await admin.deploy(choosing("peers.length > 0 ? peers : { refuse: 'no seed yet' }"))
+  await t.test(
+    'shows an object four peers of an address, and a sample only if it asks for one',
+    async () => {
       const hash = randomBytes(20)
-      assert.deepEqual([(await announce(hash, '192.0.2.2', 2)).failure, notices], ['no seed yet', []])
-      for (const _ of range(2)) await join(hash)
-      assert.equal((await announce(hash, '192.0.2.2', 2)).failure, 'no seed yet')
-      assert.deepEqual(await dht.ask(hash), [])
-      assert.match(notices.splice(0).join('\n'), /^.*keeps a swarm empty.*no seed yet.*return \[\] for it$/)
+      await Promise.all(
+        range(60).map((at) => announce(hash, at > 6 ? `198.18.0.${at}` : '203.0.113.1', at))
+      )
+      for (const [perClient, seen] of [
+        ['true, sample: 5', 58],
+        ['{ sample: 5 }', 5]
+      ] as const) {
+        await admin.deploy(choosing("[{ ip: '192.0.2.9', port: peers.length }]", perClient))
+        assert.deepEqual(await ways[1].ask(hash), [seen])
+      }
     }
-  })
+  )
+
+  await t.test(
+    'passes on an object’s interval and refusal, and removes a refused client',
+    async () => {
+      const refusal = "{ refuse: 'später', interval: 120 }"
+      await admin.deploy(
+        choosing(
+          `client.port === 2 ? ${refusal} : client.port === 3 ? misspelt : { peers, interval: 30 }`
+        )
+      )
+      const hash = randomBytes(20)
+      assert.partialDeepStrictEqual(await announce(hash, '192.0.2.1', 1), {
+        interval: 30,
+        'min interval': 30
+      })
+      const {
+        failure,
+        interval,
+        'min interval': least,
+        'retry in': retry
+      } = await announce(hash, '192.0.2.2', 2)
+      assert.deepEqual([failure, interval, least, retry], ['später', 120, 60, undefined])
+      await using udp = new UdpClient(gateway.tracker)
+      const id = await udp.connect()
+      assert.equal((await udp.announce(id, hash, 1)).rest.readUInt32BE(), 30)
+      assert.equal(String((await udp.announce(id, hash, 2)).rest), 'später')
+      assert.deepEqual([(await scrape(hash)).incomplete, notices], [2, []])
+      assert.partialDeepStrictEqual(await announce(hash, '192.0.2.3', 3), {
+        failure: 'refused',
+        interval: 300
+      })
+      assert.deepEqual([(await scrape(hash)).incomplete, notices.splice(0).length], [3, 1])
+    }
+  )
+
+  await t.test(
+    'keeps out a refused first seed that is not told why, and logs that once',
+    async () => {
+      const [dht] = ways
+      const joins = [
+        (hash: Buffer) => announce(hash, '192.0.2.1', 1, '&left=0&numwant=0'),
+        (hash: Buffer) => dht.announce(hash, 1)
+      ]
+      for (const join of joins) {
+        await admin.deploy(choosing("peers.length > 0 ? peers : { refuse: 'no seed yet' }"))
+        const hash = randomBytes(20)
+        assert.deepEqual(
+          [(await announce(hash, '192.0.2.2', 2)).failure, notices],
+          ['no seed yet', []]
+        )
+        for (const _ of range(2)) await join(hash)
+        assert.equal((await announce(hash, '192.0.2.2', 2)).failure, 'no seed yet')
+        assert.deepEqual(await dht.ask(hash), [])
+        assert.match(
+          notices.splice(0).join('\n'),
+          /^.*keeps a swarm empty.*no seed yet.*return \[\] for it$/
+        )
+      }
+    }
+  )
 
   await t.test('stores no refused client of the DHT', async () => {
     await admin.deploy(choosing("client.seed ? { refuse: 'no' } : peers"))
@@ -124,27 +162,36 @@ test('a gateway', async (t) => {
     ] as const) {
       await admin.deploy(source)
       const { value } = await node.get('halley:tracker/policy')
-      assert.partialDeepStrictEqual((value as { object: unknown[] }).object[1], { strict: true, dualStack })
+      assert.partialDeepStrictEqual((value as { object: unknown[] }).object[1], {
+        strict: true,
+        dualStack
+      })
     }
   })
 
-  await t.test('stores no refused client that wants no peers, and leaves the state alone', async (t) => {
-    await admin.deploy(`export default { perClient: true, runs: 0, onGet({ payload: { client, peers } }) {
+  await t.test(
+    'stores no refused client that wants no peers, and leaves the state alone',
+    async (t) => {
+      await admin.deploy(`export default { perClient: true, runs: 0, onGet({ payload: { client, peers } }) {
       this.runs++
       return client.port === 2 || client.seed ? { refuse: 'no' } : { peers, interval: this.runs } } }`)
-    const hash = randomBytes(20)
-    for (const [port, more] of [
-      [1, '&left=1'],
-      [2, '&left=1'],
-      [3, '&left=1'],
-      [3, '&left=0&event=stopped']
-    ] as const)
-      assert.equal((await announce(hash, '192.0.2.1', port, `${more}&numwant=0`)).failure, undefined)
-    // Nor does a WebSocket lead into the swarm of the other clients.
-    await (await browser(t, gateway.tracker, hash, 'a')).ask({ left: 0 })
-    const { offered, interval } = await announce(hash, '192.0.2.9', 0)
-    assert.deepEqual([offered, interval], [['192.0.2.1:1'], 1])
-  })
+      const hash = randomBytes(20)
+      for (const [port, more] of [
+        [1, '&left=1'],
+        [2, '&left=1'],
+        [3, '&left=1'],
+        [3, '&left=0&event=stopped']
+      ] as const)
+        assert.equal(
+          (await announce(hash, '192.0.2.1', port, `${more}&numwant=0`)).failure,
+          undefined
+        )
+      // Nor does a WebSocket lead into the swarm of the other clients.
+      await (await browser(t, gateway.tracker, hash, 'a')).ask({ left: 0 })
+      const { offered, interval } = await announce(hash, '192.0.2.9', 0)
+      assert.deepEqual([offered, interval], [['192.0.2.1:1'], 1])
+    }
+  )
 
   await t.test('deploys no object that is too large or has forgotten perClient', async () => {
     for (const wrong of [7, choosing('peers').padEnd(256 * 1_024 + 1)])
@@ -159,53 +206,66 @@ test('a gateway', async (t) => {
       `export default { perClient: true, text: '', onGet({ payload: { client } }) { ${grow}; return [] } }`
     )
     const hash = randomBytes(20)
-    for (const _ of range(2)) assert.equal((await announce(hash, '192.0.2.1', 1)).failure, undefined)
-    assert.match(notices.splice(0).join('\n'), new RegExp(`^.*logged: grown\n.*${hash.toString('hex')}.*$`))
+    for (const _ of range(2))
+      assert.equal((await announce(hash, '192.0.2.1', 1)).failure, undefined)
+    assert.match(
+      notices.splice(0).join('\n'),
+      new RegExp(`^.*logged: grown\n.*${hash.toString('hex')}.*$`)
+    )
   })
 
-  await t.test('names no other client by DHT while an object decides for each client', async (t) => {
-    const other = await rawClient(gateway.mainline)
-    t.after(() => other.close())
-    await other.ask('ping')
-    const named = async () => {
-      const replies = [
-        await gateway.dht.ask('find_node', { target: randomBytes(20) }),
-        await gateway.dht.ask('get_peers', { info_hash: randomBytes(20) })
-      ]
-      return replies.filter(({ r }) => r.nodes.includes('client ')).length
+  await t.test(
+    'names no other client by DHT while an object decides for each client',
+    async (t) => {
+      const other = await rawClient(gateway.mainline)
+      t.after(() => other.close())
+      await other.ask('ping')
+      const named = async () => {
+        const replies = [
+          await gateway.dht.ask('find_node', { target: randomBytes(20) }),
+          await gateway.dht.ask('get_peers', { info_hash: randomBytes(20) })
+        ]
+        return replies.filter(({ r }) => r.nodes.includes('client ')).length
+      }
+      await admin.removeObject()
+      await until(async () => (await named()) === 2)
+      for (const [object, nodes] of [
+        [choosing('peers'), 0],
+        [PER_CLIENT, 0],
+        [code, 2]
+      ] as const) {
+        await admin.deploy(object)
+        assert.equal(await named(), nodes)
+      }
     }
-    await admin.removeObject()
-    await until(async () => (await named()) === 2)
-    for (const [object, nodes] of [
-      [choosing('peers'), 0],
-      [PER_CLIENT, 0],
-      [code, 2]
-    ] as const) {
-      await admin.deploy(object)
-      assert.equal(await named(), nodes)
-    }
-  })
+  )
 
-  await t.test('lets an object choose among the trackers’ peers by DHT once they are joined', async () => {
-    await admin.deploy(choosing('peers.filter(({ port }) => port !== 2)'))
-    const hash = randomBytes(20)
-    for (const port of [1, 2]) await announce(hash, `192.0.2.${port}`, port)
-    for (const [joinDht, ports] of [
-      [true, [1]],
-      [false, []]
-    ] as const) {
-      await admin.configure({ joinDht })
-      assert.deepEqual(await ways[0].ask(hash), ports)
+  await t.test(
+    'lets an object choose among the trackers’ peers by DHT once they are joined',
+    async () => {
+      await admin.deploy(choosing('peers.filter(({ port }) => port !== 2)'))
+      const hash = randomBytes(20)
+      for (const port of [1, 2]) await announce(hash, `192.0.2.${port}`, port)
+      for (const [joinDht, ports] of [
+        [true, [1]],
+        [false, []]
+      ] as const) {
+        await admin.configure({ joinDht })
+        assert.deepEqual(await ways[0].ask(hash), ports)
+      }
+      await admin.removeObject()
     }
-    await admin.removeObject()
-  })
+  )
 
   await t.test('hides seeds from seeds with --tracker-proximity, and not without', async () => {
     await using near = await gatewayAt(node, { trackerProximity: true })
     // A probe goes to the announced port, so that is one of this test's own.
     const [hash, port] = [randomBytes(20), Number(near.tracker.split(':')[1])]
     await ways[2].announce(hash, port, true)
-    assert.deepEqual([await ways[2].ask(hash, true), await near.ways[2].ask(hash, true)], [[port], []])
+    assert.deepEqual(
+      [await ways[2].ask(hash, true), await near.ways[2].ask(hash, true)],
+      [[port], []]
+    )
   })
 
   await t.test('asks a limited client back in a minute, and logs its address', async () => {
@@ -215,9 +275,15 @@ test('a gateway', async (t) => {
       const answer = await strict.ask(`/scrape?${hashes.join('&')}`, '192.0.2.7')
       return answer['failure reason'] && answer
     })
-    assert.deepEqual([limited.interval, limited['min interval'], String(limited['retry in'])], [60, 60, '1'])
+    assert.deepEqual(
+      [limited.interval, limited['min interval'], String(limited['retry in'])],
+      [60, 60, '1']
+    )
     assert.match(strict.notices[0]!, /192\.0\.2\.7/)
-    const tooMany = await strict.ask(`/scrape?${[...hashes, ...hashes.slice(0, 5)].join('&')}`, '192.0.2.8')
+    const tooMany = await strict.ask(
+      `/scrape?${[...hashes, ...hashes.slice(0, 5)].join('&')}`,
+      '192.0.2.8'
+    )
     assert.match(
       String(tooMany['failure reason']),
       /GET string too long/,
@@ -278,5 +344,9 @@ test('a gateway that has never had a quorum answers every query of the DHT', asy
     const { nodes, values, num = 0 } = await ask(method, args)
     assert.deepEqual([nodes instanceof Uint8Array, values, num], [true, undefined, 0], method)
   }
-  assert.equal(await ask('put', { v: 'item', token }), 202, 'an item that was not stored is not acknowledged')
+  assert.equal(
+    await ask('put', { v: 'item', token }),
+    202,
+    'an item that was not stored is not acknowledged'
+  )
 })

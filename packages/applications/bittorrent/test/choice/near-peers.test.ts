@@ -6,7 +6,12 @@ import type { SwarmPeer } from '../../src/swarms.ts'
 
 const CLIENT = { ip: '10.9.0.1', port: 1, seed: false, wanted: 200, protocol: 'udp' } as const
 const peersAt = (length: number, rttMs?: number, seed = false): SwarmPeer[] =>
-  Array.from({ length }, (_, port) => ({ ip: `10.0.0.${rttMs ?? 0}`, port, seed, ...(rttMs && { rttMs }) }))
+  Array.from({ length }, (_, port) => ({
+    ip: `10.0.0.${rttMs ?? 0}`,
+    port,
+    seed,
+    ...(rttMs && { rttMs })
+  }))
 const SWARM = [5, 90, 180].flatMap((ms) => peersAt(32, ms))
 
 test('a client gets its neighbours, and a ninth of others, however many it wants', () => {
@@ -17,7 +22,10 @@ test('a client gets its neighbours, and a ninth of others, however many it wants
       [1, 1, 1]
     ] as const) {
       const peers = nearPeers({ ...CLIENT, rttMs: rttMs + 20, wanted }, SWARM)
-      assert.deepEqual([peers.filter((peer) => peer.rttMs === rttMs).length, peers.length], [near, all])
+      assert.deepEqual(
+        [peers.filter((peer) => peer.rttMs === rttMs).length, peers.length],
+        [near, all]
+      )
     }
 })
 
@@ -31,7 +39,9 @@ test('a leecher gets a seed however far, a loner five peers, and without times e
 })
 
 test('only a far gateway holds its answer back', async () => {
-  const answers = [5, 90].map((rttMs) => NEAR_PEERS.choose(Buffer.alloc(20), { ...CLIENT, rttMs }, SWARM))
+  const answers = [5, 90].map((rttMs) =>
+    NEAR_PEERS.choose(Buffer.alloc(20), { ...CLIENT, rttMs }, SWARM)
+  )
   assert.deepEqual(answers.map(Array.isArray), [true, false])
   assert.equal((await answers[1]!).length, 36)
 })

@@ -23,7 +23,11 @@ async function largeSwarm(t: TestContext, name: string) {
   t.after(() => chooser.settle())
   const swarms = chosenSwarms(new MemoryNetwork(t).gateway('a').table, chooser)
   const join = (_: unknown, at: number) =>
-    swarms.announce(HASH, { ip: `198.${at % 5}.${Math.floor(at / 5)}.1`, port: 1 }, { rttMs: 50 * (at % 5) })
+    swarms.announce(
+      HASH,
+      { ip: `198.${at % 5}.${Math.floor(at / 5)}.1`, port: 1 },
+      { rttMs: 50 * (at % 5) }
+    )
   await Promise.all(Array.from({ length: 1_000 }, join))
   return async (ip: string, rttMs?: number) =>
     (await swarms.peers(HASH, { ip, port: 1 }, { max: 50, family: 4, rttMs }))
@@ -49,7 +53,10 @@ test('a mistake is named before the object serves anybody', async () => {
     [choosing('return client.seed ? misspelt : peers'), /misspelt/],
     [choosing('peers.sort()'), /return an array/],
     [choosing('return peers.map(({ ip }) => ip)'), /item 0 .* not a peer/],
-    [choosing('return peers.filter(({ ip }) => ip.split(".")[1].length)'), /both IP versions.*peers\.filter/],
+    [
+      choosing('return peers.filter(({ ip }) => ip.split(".")[1].length)'),
+      /both IP versions.*peers\.filter/
+    ],
     [choosing('for (;;);'), /instructions/],
     [choosing("await comet.get('other')"), /cannot call/],
     ['export default { onGet: ({ payload }) => payload.peers }', /perClient/]
@@ -73,45 +80,55 @@ test('gateways with a tracker object', async (t) => {
   t.after(() => node.stop())
   // On a busy machine, the first put times out while the node's sandbox starts.
   await eventually(() => node.put('warm', { code: 'export default { onPut() {} }' }))
-  await using gateway = await gatewayAt(node, { trackerObject: await example('hide-seeds'), proximity: true })
+  await using gateway = await gatewayAt(node, {
+    trackerObject: await example('hide-seeds'),
+    proximity: true
+  })
   const { ways, admin, notices } = gateway
   const expectAll = async (hash: Buffer, ports: number[], seed = false) => {
     for (const way of ways) assert.deepEqual((await way.ask(hash, seed)).sort(), ports, way.name)
   }
 
   await t.test('the example hide-seeds tells clients apart', async () => {
-    for (const way of ways) for (const port of [7001, 7002]) await way.announce(HASH, port, port === 7001)
+    for (const way of ways)
+      for (const port of [7001, 7002]) await way.announce(HASH, port, port === 7001)
     await expectAll(HASH, [7001, 7002])
     await expectAll(HASH, [7002], true)
   })
 
-  await t.test('a deploy at another gateway reaches existing swarms, and can be removed', async () => {
-    await using other = await gatewayAt(node)
-    await other.admin.deploy(choosing('return peers.filter(({ port }) => port !== 7002)'))
-    await until(async () => (await admin.overview()).object)
-    await expectAll(HASH, [7001])
-    assert.match(notices.at(-1)!, /in place of --tracker-object/)
-    await admin.removeObject()
-    await expectAll(HASH, [7002], true)
-  })
+  await t.test(
+    'a deploy at another gateway reaches existing swarms, and can be removed',
+    async () => {
+      await using other = await gatewayAt(node)
+      await other.admin.deploy(choosing('return peers.filter(({ port }) => port !== 7002)'))
+      await until(async () => (await admin.overview()).object)
+      await expectAll(HASH, [7001])
+      assert.match(notices.at(-1)!, /in place of --tracker-object/)
+      await admin.removeObject()
+      await expectAll(HASH, [7002], true)
+    }
+  )
 
-  await t.test('the object learns who asks and how far away, and has a state for each swarm', async () => {
-    const told = `[++this.runs, 10 + ['dht', 'udp', 'http'].indexOf(client.protocol), client.rttMs >= 0 ? 21 : 20, Math.min(client.wanted, 50)]`
-    await admin.deploy(
-      choosing(`return ${told}.map((port) => ({ ip: client.ip, port }))`).replace(
-        'runs: 0',
-        'runs: 0, probe: true'
+  await t.test(
+    'the object learns who asks and how far away, and has a state for each swarm',
+    async () => {
+      const told = `[++this.runs, 10 + ['dht', 'udp', 'http'].indexOf(client.protocol), client.rttMs >= 0 ? 21 : 20, Math.min(client.wanted, 50)]`
+      await admin.deploy(
+        choosing(`return ${told}.map((port) => ({ ip: client.ip, port }))`).replace(
+          'runs: 0',
+          'runs: 0, probe: true'
+        )
       )
-    )
-    // A probe goes to the announced port, so that is one of this test's own.
-    const port = Number(gateway.tracker.split(':')[1])
-    for (const [at, way] of [...ways.entries()].reverse())
-      await eventually(async () =>
-        assert.deepEqual(await way.announce(randomBytes(20), port), [1, 10 + at, 21, 50])
-      )
-    const answers = await Promise.all([1, 2, 3].map(() => ways[2].ask(HASH)))
-    assert.deepEqual(answers.map(([runs]) => runs).sort(), [1, 2, 3])
-  })
+      // A probe goes to the announced port, so that is one of this test's own.
+      const port = Number(gateway.tracker.split(':')[1])
+      for (const [at, way] of [...ways.entries()].reverse())
+        await eventually(async () =>
+          assert.deepEqual(await way.announce(randomBytes(20), port), [1, 10 + at, 21, 50])
+        )
+      const answers = await Promise.all([1, 2, 3].map(() => ways[2].ask(HASH)))
+      assert.deepEqual(answers.map(([runs]) => runs).sort(), [1, 2, 3])
+    }
+  )
 
   await t.test('a later failure offers nobody, and is logged once', async () => {
     await admin.deploy(choosing("return client.ip === '127.0.0.1' ? misspelt : peers"))
@@ -123,7 +140,10 @@ test('gateways with a tracker object', async (t) => {
   await t.test(
     'an object that keeps its peers gets new code with its state, and the client only if it asks',
     async () => {
-      const keeping = (declared: string, port: string) => `export default { ${declared}, onUpdate() {},
+      const keeping = (
+        declared: string,
+        port: string
+      ) => `export default { ${declared}, onUpdate() {},
       onGet({ payload: { client } }) { return { seeds: new Uint8Array(), leechers: new Uint8Array([192, 0, 2, 1, 0, ${port}]) } } }`
       await admin.deploy(keeping('base: 10', 'this.base + (client ? 1 : 0)'))
       for (const way of ways) await way.announce(HASH, 7001)

@@ -104,7 +104,9 @@ test('if several gateways create an item at once, the latest is stored, and the 
   const gateways = network.nodes.map((node) => new HalleyItems(node))
   const pair = keyPair()
   const target = targetOf(signed(pair, 1, ''))
-  const raced = await Promise.all(gateways.map((one, at) => one.put(target, signed(pair, at + 1, 'text'))))
+  const raced = await Promise.all(
+    gateways.map((one, at) => one.put(target, signed(pair, at + 1, 'text')))
+  )
   assert.equal(raced.at(-1), 'stored')
   assert.deepEqual(
     raced.filter((result) => result !== 'stored' && result !== 'sequenceOld'),
@@ -141,13 +143,21 @@ test('the object refuses invalid signatures, another key, and its deletion', asy
   const item = signed(pair, 1, 'one')
   const target = targetOf(item)
   await items.put(target, item)
-  assert.equal(await items.put(target, { ...signed(pair, 2, 'two'), v: encode('forged') }), 'refused')
-  assert.equal(await items.put(target, signed(other, 2, 'two')), 'refused')
   assert.equal(
-    await items.put(targetOf(signed(other, 1, '')), { ...signed(other, 1, 'x'), sig: Buffer.alloc(64) }),
+    await items.put(target, { ...signed(pair, 2, 'two'), v: encode('forged') }),
     'refused'
   )
-  await assert.rejects(node!.delete(`bittorrent/item/${target.toString('hex')}`), { code: 'REFUSED' })
+  assert.equal(await items.put(target, signed(other, 2, 'two')), 'refused')
+  assert.equal(
+    await items.put(targetOf(signed(other, 1, '')), {
+      ...signed(other, 1, 'x'),
+      sig: Buffer.alloc(64)
+    }),
+    'refused'
+  )
+  await assert.rejects(node!.delete(`bittorrent/item/${target.toString('hex')}`), {
+    code: 'REFUSED'
+  })
   assert.deepEqual(Buffer.from((await items.get(target))!.v), encode('one'))
 })
 

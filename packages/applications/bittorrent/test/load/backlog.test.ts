@@ -3,10 +3,26 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { until } from '../../../../../test/support/wait.ts'
 import { inTime } from '../../src/busy.ts'
-import { Backlog, FRESH_MS, MAX_WAIT_MS, OVERLOADED, OVERLOADED_WAIT_MS } from '../../src/load/backlog.ts'
+import {
+  Backlog,
+  FRESH_MS,
+  MAX_WAIT_MS,
+  OVERLOADED,
+  OVERLOADED_WAIT_MS
+} from '../../src/load/backlog.ts'
 import { droppedIn } from '../../src/load/dropped-packets.ts'
 import { BATCH_PEERS, MAX_CONCURRENT_GETS, MAX_CONCURRENT_PUTS } from '../../src/swarm/limits.ts'
-import { atPort, CLIENT, fail, hash, idle, range, stubbedKeeper, view, WANT } from '../swarm/stub-node.ts'
+import {
+  atPort,
+  CLIENT,
+  fail,
+  hash,
+  idle,
+  range,
+  stubbedKeeper,
+  view,
+  WANT
+} from '../swarm/stub-node.ts'
 import { coreOver } from '../tracker/recorded.ts'
 
 function loaded(t: TestContext) {
@@ -37,7 +53,14 @@ function loaded(t: TestContext) {
     t.mock.timers.tick(ms)
     running.shift()?.()
   }
-  return { load, served, refused, add, endAfter, waits: () => [...queues].map((waitMs) => waitMs()) }
+  return {
+    load,
+    served,
+    refused,
+    add,
+    endAfter,
+    waits: () => [...queues].map((waitMs) => waitMs())
+  }
 }
 
 test('at twice its peak a queue serves its peak promptly, refuses the rest in time, and tells the meter', (t) => {
@@ -47,7 +70,10 @@ test('at twice its peak a queue serves its peak promptly, refuses the rest in ti
     add()
     endAfter(100)
   }
-  assert.deepEqual([served.length, Math.max(...served), waits()], [101, FRESH_MS, [OVERLOADED_WAIT_MS]])
+  assert.deepEqual(
+    [served.length, Math.max(...served), waits()],
+    [101, FRESH_MS, [OVERLOADED_WAIT_MS]]
+  )
   for (const _ of range(30)) endAfter(100)
   assert.deepEqual([served.length + refused.length, waits()], [200, []])
   assert.deepEqual(

@@ -13,12 +13,17 @@ import { loneNode, proxiedGateway } from '../proxied.ts'
 import { CLIENT, range, WANT } from '../swarm/stub-node.ts'
 import { MemoryNetwork } from '../table/memory-network.ts'
 
-const atATime = (most: number) => `export default { perClient: true, onGet: ({ payload: { peers } }) =>
+const atATime = (
+  most: number
+) => `export default { perClient: true, onGet: ({ payload: { peers } }) =>
   peers.length >= ${most} ? { refuse: 'full' } : { peers, interval: 3600 } }`
 
 test('a crowded gateway', async (t) => {
   const node = await loneNode(t)
-  await using gateway = await proxiedGateway(node, { trackerObject: atATime(3), meter: meterOf(node) })
+  await using gateway = await proxiedGateway(node, {
+    trackerObject: atATime(3),
+    meter: meterOf(node)
+  })
   const { announce, scrape, admin, notices } = gateway
   const hash = randomBytes(20)
   const admittedOf = async (hosts: number[]) => {
@@ -43,15 +48,21 @@ test('a crowded gateway', async (t) => {
     }
   )
 
-  await t.test('admits exactly as many as the object allows, also when that number falls', async (t) => {
-    const { mock } = t.mock.method(meterOf(node)!, 'include')
-    const admitted = await admittedOf(range(12))
-    assert.deepEqual([admitted.length, (await scrape(hash)).incomplete], [3, 3])
-    assert.ok(mock.callCount() > 0, 'the queue is a part of the node’s load')
-    await admin.deploy(atATime(1))
-    await announce(hash, '192.0.2.99', 0)
-    assert.deepEqual([(await admittedOf(admitted)).length, (await scrape(hash)).incomplete], [1, 1])
-  })
+  await t.test(
+    'admits exactly as many as the object allows, also when that number falls',
+    async (t) => {
+      const { mock } = t.mock.method(meterOf(node)!, 'include')
+      const admitted = await admittedOf(range(12))
+      assert.deepEqual([admitted.length, (await scrape(hash)).incomplete], [3, 3])
+      assert.ok(mock.callCount() > 0, 'the queue is a part of the node’s load')
+      await admin.deploy(atATime(1))
+      await announce(hash, '192.0.2.99', 0)
+      assert.deepEqual(
+        [(await admittedOf(admitted)).length, (await scrape(hash)).incomplete],
+        [1, 1]
+      )
+    }
+  )
 
   await t.test(
     'stores a client of the DHT only once the object has stopped refusing its lookup',
@@ -93,7 +104,10 @@ test('a crowded gateway', async (t) => {
         // The gateway shares this thread, so it reads nothing until 12 MB were sent.
         const packet = Buffer.alloc(4_000)
         for (const _ of range(3_000)) socket.send(packet)
-        await until(() => notices.some((line) => line.includes(`packets to ${address}`)), 'the warning')
+        await until(
+          () => notices.some((line) => line.includes(`packets to ${address}`)),
+          'the warning'
+        )
       }
       assert.ok(Number.isFinite(meterOf(node)!.sinceRefusalMs))
     }

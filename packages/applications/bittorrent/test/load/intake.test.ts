@@ -10,7 +10,15 @@ import { createNode } from 'halley'
 import { until } from '../../../../../test/support/wait.ts'
 import { OVERLOADED, UNHURRIED } from '../../src/load/backlog.ts'
 import { BatchLimit } from '../../src/load/batch-limit.ts'
-import { BEHIND_MS, BURST_MS, HOLD_MS, holdersOf, Intake, MIN_WINDOW, WINDOW } from '../../src/load/intake.ts'
+import {
+  BEHIND_MS,
+  BURST_MS,
+  HOLD_MS,
+  holdersOf,
+  Intake,
+  MIN_WINDOW,
+  WINDOW
+} from '../../src/load/intake.ts'
 import { CALM_RATE } from '../../src/swarm/limits.ts'
 import { TrackerCore } from '../../src/tracker/core.ts'
 import { gatewayAt } from '../gateway.ts'
@@ -31,24 +39,30 @@ test('a flooded gateway', async (t) => {
     waitMs = 600_000
   }
 
-  await t.test('resets the connections that wait until it has caught up, and tells the meter', async (t) => {
-    const { mock } = t.mock.method(TrackerCore.prototype, 'announce', () =>
-      gate.promise.then(() => Promise.reject(OVERLOADED))
-    )
-    for (const at of range(MIN_WINDOW)) void httpGet(tracker, announcePath(hash(at), 1))
-    await until(() => mock.callCount() === MIN_WINDOW, 'a full window')
-    const isServed = () =>
-      fetch(`http://${tracker}`, { method: 'HEAD' }).then(
-        () => true,
-        () => false
+  await t.test(
+    'resets the connections that wait until it has caught up, and tells the meter',
+    async (t) => {
+      const { mock } = t.mock.method(TrackerCore.prototype, 'announce', () =>
+        gate.promise.then(() => Promise.reject(OVERLOADED))
       )
-    flood()
-    await until(async () => (await Promise.all(range(4).map(isServed))).includes(false), 'a reset')
-    assert.equal(meterOf(node)!.waitMs, waitMs)
-    assert.match(gateway.notices.join(), /resets the connections/)
-    waitMs = 0
-    await until(isServed, 'an answer')
-  })
+      for (const at of range(MIN_WINDOW)) void httpGet(tracker, announcePath(hash(at), 1))
+      await until(() => mock.callCount() === MIN_WINDOW, 'a full window')
+      const isServed = () =>
+        fetch(`http://${tracker}`, { method: 'HEAD' }).then(
+          () => true,
+          () => false
+        )
+      flood()
+      await until(
+        async () => (await Promise.all(range(4).map(isServed))).includes(false),
+        'a reset'
+      )
+      assert.equal(meterOf(node)!.waitMs, waitMs)
+      assert.match(gateway.notices.join(), /resets the connections/)
+      waitMs = 0
+      await until(isServed, 'an answer')
+    }
+  )
 
   await t.test('shortens the kernel’s queue of packets until it has caught up', async (t) => {
     const { mock } = t.mock.method(Socket.prototype, 'setRecvBufferSize')
@@ -127,7 +141,10 @@ test('the window spares a burst, and the clients beside one that floods', () => 
   state.isOverloaded = true
   state.waitMs = 0
   const other = holdersOf('192.0.2.2', Buffer.alloc(20, 2))
-  assert.deepEqual([intake.refuses(flooder), intake.refuses(other), state.refusals], [true, false, 0])
+  assert.deepEqual(
+    [intake.refuses(flooder), intake.refuses(other), state.refusals],
+    [true, false, 0]
+  )
   state.hasBacklog = true
   assert.deepEqual([intake.refuses(flooder), state.refusals], [true, 1])
 })

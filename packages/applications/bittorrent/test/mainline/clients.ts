@@ -38,7 +38,9 @@ export async function rawClient(
   return {
     send,
     ask: async (method, args = {}, more = {}) =>
-      plain(decode(await send(encode({ a: { id, ...args }, q: method, t: 'aa', y: 'q', ...more })))),
+      plain(
+        decode(await send(encode({ a: { id, ...args }, q: method, t: 'aa', y: 'q', ...more })))
+      ),
     close: () => void socket.close()
   }
 }

@@ -12,7 +12,11 @@ const k = publicKey.export({ format: 'der', type: 'spki' }).subarray(-32)
 
 function mutable(seq: number, v: Encodable, salt = '') {
   const salted = salt === '' ? '' : `4:salt${salt.length}:${salt}`
-  const sig = sign(null, Buffer.concat([Buffer.from(`${salted}3:seqi${seq}e1:v`), encode(v)]), privateKey)
+  const sig = sign(
+    null,
+    Buffer.concat([Buffer.from(`${salted}3:seqi${seq}e1:v`), encode(v)]),
+    privateKey
+  )
   return { k, ...(salt === '' ? {} : { salt }), seq, sig, v }
 }
 
@@ -78,7 +82,14 @@ test('a value that is not canonical bencode is refused with 203: it would be sto
     const packet = Buffer.from(`d1:ad${args}e1:q3:put1:t2:aa1:y1:qe`, 'latin1')
     return (await wired.receive(packet))[0]!.message
   }
-  for (const v of ['d1:bi1e1:ai2ee', 'ld1:bi1e1:ai2eee', 'd1:ai1e1:ai2ee', 'i03e', 'i-0e', '03:abc'])
+  for (const v of [
+    'd1:bi1e1:ai2ee',
+    'ld1:bi1e1:ai2eee',
+    'd1:ai1e1:ai2ee',
+    'i03e',
+    'i-0e',
+    '03:abc'
+  ])
     assert.equal((await sent(v)).e?.[0], 203, v)
   assert.ok((await sent('d1:ai2e1:bi1ee')).r)
   assert.ok((await put({ v: { b: 1, a: 2 } })).r)

@@ -55,7 +55,10 @@ test('a new id for the address that six other nodes report is kept (BEP 42)', as
   for (let voice = 1; voice <= 6; voice++) {
     assert.equal(wired.renamed.length, 0)
     const ip = `127.0.0.${voice}`
-    const sent = await wired.receive(query('get_peers', { info_hash: HASH, id: Buffer.alloc(20, voice) }), ip)
+    const sent = await wired.receive(
+      query('get_peers', { info_hash: HASH, id: Buffer.alloc(20, voice) }),
+      ip
+    )
     const ping = sent.find(({ message }) => message.q?.toString() === 'ping')!
     const answer = { ip: seen, r: { id: Buffer.alloc(20, voice) }, t: ping.message.t, y: 'r' }
     await wired.receive(encode(answer), ip)

@@ -11,10 +11,17 @@ export class MemorySwarms implements Swarms {
   failing: Error | undefined
   late = false
 
-  async announce(infoHash: Uint8Array, { ip, port }: Endpoint, what: { seed?: boolean }): Promise<void> {
+  async announce(
+    infoHash: Uint8Array,
+    { ip, port }: Endpoint,
+    what: { seed?: boolean }
+  ): Promise<void> {
     if (this.failing !== undefined) throw this.failing
     const swarm = this.#swarms.get(hex(infoHash)) ?? new Map<string, SwarmPeer>()
-    this.#swarms.set(hex(infoHash), swarm.set(`${ip} ${port}`, { ip, port, seed: what.seed === true }))
+    this.#swarms.set(
+      hex(infoHash),
+      swarm.set(`${ip} ${port}`, { ip, port, seed: what.seed === true })
+    )
   }
 
   peers(infoHash: Uint8Array, _asker: Endpoint, { max, family }: { max: number; family: 4 | 6 }) {

@@ -4,7 +4,11 @@ import { test } from 'node:test'
 import { MAX_FAILURES, NODE_BYTES, readCompact } from '@halley/mainline'
 import { HASH, query, Wired } from './wired.ts'
 
-const gatewayAt = (at: number, ip = `10.0.0.${at}`) => ({ id: Buffer.alloc(20, 0xe0 + at), ip, port: 6_881 })
+const gatewayAt = (at: number, ip = `10.0.0.${at}`) => ({
+  id: Buffer.alloc(20, 0xe0 + at),
+  ip,
+  port: 6_881
+})
 
 /** A node that knows eight clients near `HASH`, and gateways that are far from it. */
 async function nodeWith(gateways: number, withProximity = false) {
@@ -34,8 +38,15 @@ test('gateways take up to five of the eight places, even if clients are nearer t
 test('with proximity only gateways are named, except to Transmission, which needs more nodes', async () => {
   const { named } = await nodeWith(5, true)
   const [usual, transmission] = [await named(), await named('10.9.0.1', 'fn\0\0')]
-  assert.deepEqual([usual.gateways, usual.all, transmission.gateways, transmission.all], [5, 5, 5, 8])
-  assert.equal((await named('10.9.0.1', 'fn42')).all, 5, 'a random id of aria2 may begin in the same way')
+  assert.deepEqual(
+    [usual.gateways, usual.all, transmission.gateways, transmission.all],
+    [5, 5, 5, 8]
+  )
+  assert.equal(
+    (await named('10.9.0.1', 'fn42')).all,
+    5,
+    'a random id of aria2 may begin in the same way'
+  )
 })
 
 test('a gateway is named once, at the best address that answers, and to a public client only at a public one', async () => {

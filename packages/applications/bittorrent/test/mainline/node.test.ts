@@ -5,7 +5,13 @@ import { compactOf, type Encodable, encode, PACKET_BYTES, readCompact } from '@h
 import * as fc from 'fast-check'
 import { targetOf } from '../../src/items/item.ts'
 import { filterOf } from '../../src/mainline/filters.ts'
-import { ANNOUNCEMENTS, FILTER_MS, PROOF_MS, SHORT_BYTES, UNPROVEN } from '../../src/mainline/limits.ts'
+import {
+  ANNOUNCEMENTS,
+  FILTER_MS,
+  PROOF_MS,
+  SHORT_BYTES,
+  UNPROVEN
+} from '../../src/mainline/limits.ts'
 import type { SwarmPeer } from '../../src/swarms.ts'
 import { HASH, OTHER, query, SELF, Wired } from './wired.ts'
 
@@ -60,10 +66,19 @@ test('a non-zero implied_port replaces port by the port that the packet came fro
     [2, 7_001],
     [0, 7_002]
   ] as const) {
-    const args = { implied_port: implied, info_hash: HASH, port: implied === 0 ? 8_000 : 0, token: r.token }
+    const args = {
+      implied_port: implied,
+      info_hash: HASH,
+      port: implied === 0 ? 8_000 : 0,
+      token: r.token
+    }
     await wired.ask('announce_peer', args, '127.0.0.4', port)
   }
-  const peers = wired.swarms.peers(HASH, { ip: '', port: 0 }, { max: 9, family: 4 }) as readonly SwarmPeer[]
+  const peers = wired.swarms.peers(
+    HASH,
+    { ip: '', port: 0 },
+    { max: 9, family: 4 }
+  ) as readonly SwarmPeer[]
   assert.deepEqual(
     peers.map(({ port }) => port),
     [7_000, 7_001, 8_000]
@@ -84,7 +99,10 @@ test('an invalid port is refused with 203', async () => {
   const wired = new Wired()
   const { r } = await wired.ask('get_peers', { info_hash: HASH })
   for (const port of [0, -1, 65_536, 2 ** 40, Buffer.from('1')])
-    assert.equal((await wired.ask('announce_peer', { info_hash: HASH, port, token: r.token })).e[0], 203)
+    assert.equal(
+      (await wired.ask('announce_peer', { info_hash: HASH, port, token: r.token })).e[0],
+      203
+    )
 })
 
 test('a gateway on a public address refuses peers at local addresses', async () => {
@@ -101,10 +119,10 @@ test('an announcement that fails in the network is answered with error 202', asy
   const wired = new Wired()
   const { r } = await wired.ask('get_peers', { info_hash: HASH })
   wired.swarms.failing = new Error('no quorum')
-  assert.deepEqual((await wired.ask('announce_peer', { info_hash: HASH, port: 1, token: r.token })).e, [
-    202,
-    Buffer.from('unavailable')
-  ])
+  assert.deepEqual(
+    (await wired.ask('announce_peer', { info_hash: HASH, port: 1, token: r.token })).e,
+    [202, Buffer.from('unavailable')]
+  )
 })
 
 test('too many announcements from one address are refused with 201', async () => {
@@ -187,7 +205,8 @@ test('a scrape gets filters of seeds and leechers (BEP 33), and noseed omits see
 test('the filters of a swarm are cached for ten seconds', async () => {
   const wired = new Wired()
   await wired.prove('127.0.0.1')
-  const scrape = async () => (await wired.ask('get_peers', { info_hash: HASH, scrape: 1 })).r.BFpe as Buffer
+  const scrape = async () =>
+    (await wired.ask('get_peers', { info_hash: HASH, scrape: 1 })).r.BFpe as Buffer
   assert.equal(await scrape(), undefined, 'none of a swarm that nobody is in')
   await wired.swarms.announce(HASH, { ip: '127.0.0.9', port: 1 }, {})
   wired.now += FILTER_MS
@@ -235,12 +254,18 @@ test('sample_infohashes gets the number of known swarms and a random sample, whi
   assert.deepEqual((await ask()).samples, first.samples)
   wired.now += 60_000
   assert.notDeepEqual((await ask()).samples, first.samples)
-  assert.deepEqual((await new Wired().ask('sample_infohashes', { target: HASH })).r.samples, Buffer.alloc(0))
+  assert.deepEqual(
+    (await new Wired().ask('sample_infohashes', { target: HASH })).r.samples,
+    Buffer.alloc(0)
+  )
 })
 
 test('unknown methods are refused with 204, and malformed queries with 203', async () => {
   const wired = new Wired()
-  assert.deepEqual((await wired.ask('vote', { target: HASH })).e, [204, Buffer.from('method unknown')])
+  assert.deepEqual((await wired.ask('vote', { target: HASH })).e, [
+    204,
+    Buffer.from('method unknown')
+  ])
   const broken = [
     query('find_node'),
     query('find_node', { target: 'short' }),
@@ -295,19 +320,26 @@ test('an answer from another address than the queried one proves nothing', async
 
 test('any packet is answered with valid bencode of an allowed size, or not at all', async () => {
   const wired = new Wired()
-  const bases = ['ping', 'find_node', 'get_peers', 'announce_peer', 'get', 'put', 'sample_infohashes'].map(
-    (method) =>
-      query(method, {
-        cas: 1,
-        info_hash: HASH,
-        k: Buffer.alloc(32),
-        port: 1,
-        seq: 1,
-        sig: Buffer.alloc(64),
-        target: HASH,
-        token: 'abcd',
-        v: ['x']
-      })
+  const bases = [
+    'ping',
+    'find_node',
+    'get_peers',
+    'announce_peer',
+    'get',
+    'put',
+    'sample_infohashes'
+  ].map((method) =>
+    query(method, {
+      cas: 1,
+      info_hash: HASH,
+      k: Buffer.alloc(32),
+      port: 1,
+      seq: 1,
+      sig: Buffer.alloc(64),
+      target: HASH,
+      token: 'abcd',
+      v: ['x']
+    })
   )
   await fc.assert(
     fc.property(

@@ -23,7 +23,8 @@ test('other nodes are named once a bootstrap node is no gateway, except to a cli
 })
 
 test('a swarm is looked up for two clients, a limited number of times, and only those that Mainline lists are taken', () => {
-  const clientAt = (port: number) => ({ ip: '10.0.0.1', port, family: 4, roundTrip: { ms: 1 } }) as const
+  const clientAt = (port: number) =>
+    ({ ip: '10.0.0.1', port, family: 4, roundTrip: { ms: 1 } }) as const
   const found: number[] = []
   let [now, lookups] = [0, 0]
   const followUps = new FollowUps({

@@ -2,7 +2,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encode, readCompact } from '@halley/mainline'
-import { FIRST_PINGS, MAX_PINGS, PROOF_MS, PROVEN_MS, PROXIMITY } from '../../src/mainline/limits.ts'
+import {
+  FIRST_PINGS,
+  MAX_PINGS,
+  PROOF_MS,
+  PROVEN_MS,
+  PROXIMITY
+} from '../../src/mainline/limits.ts'
 import { type MeasuredClient, Proximity } from '../../src/mainline/proximity.ts'
 import { SILENT_MS } from '../../src/swarm/limits.ts'
 import type { SwarmPeer } from '../../src/swarms.ts'
@@ -13,7 +19,13 @@ const isPing = ({ message }: Sent) => message.q?.toString() === 'ping'
 const placeOf = ({ ip }: { readonly ip: string }) => Number(ip.split('.')[2])
 
 /** Sends a query, and replies to each ping after the next of these delays; the last one repeats. */
-async function exchange(wired: Wired, packet: Buffer, ip: string, delaysMs: readonly number[], port = 5_000) {
+async function exchange(
+  wired: Wired,
+  packet: Buffer,
+  ip: string,
+  delaysMs: readonly number[],
+  port = 5_000
+) {
   const sent = await wired.receive(packet, ip, port)
   let pings = 0
   for (const ping of sent) {
@@ -35,7 +47,9 @@ async function withSwarm(): Promise<Wired> {
     for (let host = 1; host <= 20; host++) {
       const ip = `10.0.${place}.${host}`
       const { token } = await exchange(wired, GET_PEERS, ip, [ms])
-      await exchange(wired, query('announce_peer', { info_hash: HASH, port: 6_881, token }), ip, [ms])
+      await exchange(wired, query('announce_peer', { info_hash: HASH, port: 6_881, token }), ip, [
+        ms
+      ])
     }
   return wired
 }
@@ -158,13 +172,18 @@ test('a far seed is offered, unless the client wants no seeds', () => {
   for (const peer of FAR) add(peer, 200)
   add(peerAt('10.0.2.1', 6_881, true), 200)
   assert.ok(choose().some(({ seed }) => seed))
-  assert.ok(!proximity.choose(HASH, CLIENT, FAR, { ...WANT, seedsFirst: false }).some(({ seed }) => seed))
+  assert.ok(
+    !proximity.choose(HASH, CLIENT, FAR, { ...WANT, seedsFirst: false }).some(({ seed }) => seed)
+  )
 })
 
 test('a host cannot turn proximity off by announcing ports', () => {
   const { add, choose } = gateway()
   for (const peer of FAR.slice(0, 10)) add(peer, 200)
-  assert.equal(choose(Array.from({ length: 80 }, (_, at) => peerAt('203.0.113.1', 1 + at))).length, 2)
+  assert.equal(
+    choose(Array.from({ length: 80 }, (_, at) => peerAt('203.0.113.1', 1 + at))).length,
+    2
+  )
 })
 
 test('a near host cannot fill the answers with ports', () => {
@@ -193,6 +212,7 @@ test('a swarm keeps the peers that were announced last, and an answer has room f
   for (let at = 0; at < 100; at++) add(peerAt(`10.0.7.${at}`), 1)
   const offered = choose()
   assert.ok(countIn(7, offered) >= 60 && countIn(1, offered) > 0 && offered.length <= WANT.max)
-  for (let port = 1; port <= PROXIMITY.peersPerSwarm; port++) add(peerAt('10.0.8.1', port), 200, port)
+  for (let port = 1; port <= PROXIMITY.peersPerSwarm; port++)
+    add(peerAt('10.0.8.1', port), 200, port)
   assert.equal(countIn(7, choose()), 0)
 })

@@ -32,14 +32,24 @@ test('no answer is larger than BEP 32 allows, and nodes come before peers', asyn
           ...(nodes6 === undefined ? {} : { nodes6: bytes(nodes6 * NODE_BYTES[6]) }),
           values: Array.from({ length: peers }, (_, at) => addressOf(family, at)),
           ...(more === 'filters' ? { filters: { seeds: bytes(256), peers: bytes(256) } } : {}),
-          ...(more === 'sample' ? { sample: { interval: 60, num: 50_000, hashes: bytes(400) } } : {}),
+          ...(more === 'sample'
+            ? { sample: { interval: 60, num: 50_000, hashes: bytes(400) } }
+            : {}),
           ...(more === 'item'
             ? { item: { v: Buffer.from(`700:${'v'.repeat(700)}`), k: bytes(32), sig: bytes(64) } }
             : {})
         }
-        const answer = encodeInFull(bytes(transaction), reply, compactOf(addressOf(family, 1)), family)
+        const answer = encodeInFull(
+          bytes(transaction),
+          reply,
+          compactOf(addressOf(family, 1)),
+          family
+        )
         assert.ok(answer.length <= ANSWER_BYTES, `${answer.length} bytes`)
-        const { r, ip } = plain(decode(answer)) as { r: Record<string, Buffer | Buffer[]>; ip: Buffer }
+        const { r, ip } = plain(decode(answer)) as {
+          r: Record<string, Buffer | Buffer[]>
+          ip: Buffer
+        }
         assert.ok(ip !== undefined)
         const own = family === 4 ? nodes : nodes6
         if (own && more !== 'item')
@@ -47,7 +57,8 @@ test('no answer is larger than BEP 32 allows, and nodes come before peers', asyn
         if (more !== 'nothing') return
         const all = (nodes ?? 0) * NODE_BYTES[4] + (nodes6 ?? 0) * NODE_BYTES[6]
         const fitting = Math.min(peers, peersThatFit(all, family, false))
-        if (transaction <= 8) assert.ok((r.values?.length ?? 0) >= fitting, 'as many as were asked for')
+        if (transaction <= 8)
+          assert.ok((r.values?.length ?? 0) >= fitting, 'as many as were asked for')
       }
     ),
     { seed: 5, numRuns: 1_000 }
@@ -56,7 +67,13 @@ test('no answer is larger than BEP 32 allows, and nodes come before peers', asyn
 
 test('the largest answer, which has an item, fits the 1,280 bytes that every path of IPv6 carries', () => {
   const item = { v: Buffer.from(`996:${'v'.repeat(996)}`), k: bytes(32), sig: bytes(64) }
-  const reply = { id: bytes(20), token: bytes(4), nodes6: bytes(8 * NODE_BYTES[6]), item, seq: -(2n ** 63n) }
+  const reply = {
+    id: bytes(20),
+    token: bytes(4),
+    nodes6: bytes(8 * NODE_BYTES[6]),
+    item,
+    seq: -(2n ** 63n)
+  }
   const { length } = encodeInFull(bytes(TRANSACTION_BYTES), reply, bytes(18), 6)
   assert.ok(40 + 8 + length <= 1_280, `${length} bytes`)
 })
@@ -64,6 +81,8 @@ test('the largest answer, which has an item, fits the 1,280 bytes that every pat
 test('an item of the largest size is sent without nodes and peers', () => {
   const item = { v: Buffer.from(`996:${'v'.repeat(996)}`), k: bytes(32), sig: bytes(64) }
   const reply = { id: bytes(20), token: bytes(4), nodes: bytes(8 * NODE_BYTES[4]), item, seq: 1 }
-  const { r } = plain(decode(encodeInFull(bytes(2), reply, bytes(6), 4))) as { r: Record<string, Buffer> }
+  const { r } = plain(decode(encodeInFull(bytes(2), reply, bytes(6), 4))) as {
+    r: Record<string, Buffer>
+  }
   assert.deepEqual(Object.keys(r), ['id', 'k', 'seq', 'sig', 'token', 'v'])
 })

@@ -29,7 +29,8 @@ const ipsOf = (nodes: readonly { ip: string }[]) => nodes.map(({ ip }) => ip)
 /** The node sends a query, and answers the ping that follows. */
 async function meet(wired: Wired, { id, ip, port }: Contact): Promise<void> {
   for (const { message } of await wired.receive(query('ping', { id }), ip, port))
-    if (message.q !== undefined) await wired.receive(encode({ r: { id }, t: message.t, y: 'r' }), ip, port)
+    if (message.q !== undefined)
+      await wired.receive(encode({ r: { id }, t: message.t, y: 'r' }), ip, port)
 }
 
 async function named(wired: Wired, to: string, more = {}): Promise<string[]> {
@@ -45,12 +46,16 @@ test('clients with random ids at public addresses are told of each other', async
   const wired = new Wired()
   const clients = range(12).map(random)
   for (const client of clients) await meet(wired, client)
-  assert.deepEqual(await named(wired, clients[0]!.ip), ipsOf(sortByDistance(clients, HASH).slice(0, 8)))
+  assert.deepEqual(
+    await named(wired, clients[0]!.ip),
+    ipsOf(sortByDistance(clients, HASH).slice(0, 8))
+  )
 })
 
 test('nodes at private addresses, which are all secure, displace no public node in an answer to a public client', async () => {
   const wired = new Wired()
-  for (const number of range(8)) await meet(wired, { ...beside(HASH, number), ip: `10.0.0.${number}` })
+  for (const number of range(8))
+    await meet(wired, { ...beside(HASH, number), ip: `10.0.0.${number}` })
   await meet(wired, random(1))
   assert.ok((await named(wired, random(1).ip)).includes(random(1).ip))
 })
@@ -76,7 +81,10 @@ test('a table keeps the same secure nodes, whether others come before them, afte
     return ipsOf(table.nearest(SELF, 400)).filter((ip) => ip.startsWith('198.18.'))
   }
   assert.ok(kept(honest).length > 32)
-  assert.deepEqual([kept([...others, ...honest]), kept([...honest, ...others])], [kept(honest), kept(honest)])
+  assert.deepEqual(
+    [kept([...others, ...honest]), kept([...honest, ...others])],
+    [kept(honest), kept(honest)]
+  )
 })
 
 test('a secure node takes its id and its address from other nodes, which cannot take them back', () => {
@@ -124,7 +132,10 @@ test('a lookup asks the nearest nodes, but ends only when the nearest secure one
   const wired = new Wired()
   const honest = range(8).map(secure)
   // The first one has copied an id.
-  const chosen = [at('198.19.0.1', honest[0]!.id), ...range(8).map((number) => beside(SELF, number))]
+  const chosen = [
+    at('198.19.0.1', honest[0]!.id),
+    ...range(8).map((number) => beside(SELF, number))
+  ]
   const entries = [at('192.0.2.1', drawn('one')), at('192.0.2.2', drawn('two'))]
   const lists = new Map([chosen, honest].map((list, index) => [entries[index]!.ip, list]))
   let isDone = false
@@ -134,9 +145,14 @@ test('a lookup asks the nearest nodes, but ends only when the nearest secure one
   // The list grows while it is read.
   for (const { to, message } of wired.sent) {
     const { id } = [...entries, ...chosen, ...honest].find(({ ip }) => ip === to.ip)!
-    const nodes = Buffer.concat((lists.get(to.ip) ?? []).flatMap((node) => [node.id, compactOf(node)]))
+    const nodes = Buffer.concat(
+      (lists.get(to.ip) ?? []).flatMap((node) => [node.id, compactOf(node)])
+    )
     await wired.receive(encode({ r: { id, nodes }, t: message.t, y: 'r' }), to.ip, to.port)
   }
   const asked = new Set(wired.sent.map(({ to }) => to.ip))
-  assert.deepEqual([isDone, asked], [true, new Set(ipsOf([...entries, ...chosen.slice(1), ...honest]))])
+  assert.deepEqual(
+    [isDone, asked],
+    [true, new Set(ipsOf([...entries, ...chosen.slice(1), ...honest]))]
+  )
 })

@@ -57,15 +57,20 @@ test('an announced peer is found by clients at other addresses', async () => {
   }
 })
 
-test('a client that answers no queries gets no more bytes than it sends', manyAddresses, async () => {
-  const { address, swarms } = await gateway()
-  for (let peer = 0; peer < 50; peer++) await swarms.announce(HASH, { ip: `127.0.9.${peer}`, port: 9 }, {})
-  const packet = query('get_peers', { info_hash: HASH })
-  const mute = await raw(address, { pongs: false, from: '127.0.0.77' })
-  assert.ok((await mute.send(packet)).length <= packet.length)
-  const open = await raw(address, { from: '127.0.0.78' })
-  assert.ok((await open.send(packet)).length > 400)
-})
+test(
+  'a client that answers no queries gets no more bytes than it sends',
+  manyAddresses,
+  async () => {
+    const { address, swarms } = await gateway()
+    for (let peer = 0; peer < 50; peer++)
+      await swarms.announce(HASH, { ip: `127.0.9.${peer}`, port: 9 }, {})
+    const packet = query('get_peers', { info_hash: HASH })
+    const mute = await raw(address, { pongs: false, from: '127.0.0.77' })
+    assert.ok((await mute.send(packet)).length <= packet.length)
+    const open = await raw(address, { from: '127.0.0.78' })
+    assert.ok((await open.send(packet)).length > 400)
+  }
+)
 
 test(
   'both families are served side by side; each is told its own peers, and nodes of those it wants (BEP 32)',
@@ -97,7 +102,9 @@ test('bittorrent-dht: its nodes join through a gateway, announce themselves ther
     seeder.announce(HASH, 5_555, (error) => (error ? reject(error) : resolve()))
   )
   assert.deepEqual(peersIn(swarms), [{ ip: '127.0.0.1', port: 5_555, seed: false }])
-  const peer = new Promise<{ host: string; port: number }>((resolve) => leecher.once('peer', resolve))
+  const peer = new Promise<{ host: string; port: number }>((resolve) =>
+    leecher.once('peer', resolve)
+  )
   leecher.lookup(HASH, () => {})
   assert.deepEqual(await peer, { host: '127.0.0.1', port: 5_555 })
   assert.equal(started.nodes(), 2)
@@ -105,8 +112,12 @@ test('bittorrent-dht: its nodes join through a gateway, announce themselves ther
 
 test('bittorrent-dht: a gateway joins its network, and is found in it', async () => {
   const first = await foreign([])
-  const others = await Promise.all([1, 2, 3].map(() => foreign([`127.0.0.1:${first.address().port}`])))
-  const { address, started, swarms } = await gateway({ bootstrap: [`127.0.0.1:${first.address().port}`] })
+  const others = await Promise.all(
+    [1, 2, 3].map(() => foreign([`127.0.0.1:${first.address().port}`]))
+  )
+  const { address, started, swarms } = await gateway({
+    bootstrap: [`127.0.0.1:${first.address().port}`]
+  })
   await started.joined
   assert.equal(started.nodes(), 4)
   const port = Number(address.split(':')[1])
@@ -114,7 +125,11 @@ test('bittorrent-dht: a gateway joins its network, and is found in it', async ()
   await new Promise<void>((resolve, reject) =>
     late.announce(HASH, 5_556, (error) => (error ? reject(error) : resolve()))
   )
-  assert.ok([first, ...others, late].some((node) => node.toJSON().nodes.some((known) => known.port === port)))
+  assert.ok(
+    [first, ...others, late].some((node) =>
+      node.toJSON().nodes.some((known) => known.port === port)
+    )
+  )
   assert.deepEqual(peersIn(swarms), [{ ip: '127.0.0.1', port: 5_556, seed: false }])
 })
 

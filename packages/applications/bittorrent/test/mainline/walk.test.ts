@@ -17,7 +17,10 @@ test('a lost query is repeated, and neither a new id nor an error passes for a t
     (packet, { address: ip, port }) => {
       crawler = (dictionaryOf(packet)!.get('a') as Map<string, Uint8Array>).get('id')!
       if (++queries > 1)
-        socket.send(encode({ ...reply, t: dictionaryOf(packet)?.get('t') as Uint8Array }), { ip, port })
+        socket.send(encode({ ...reply, t: dictionaryOf(packet)?.get('t') as Uint8Array }), {
+          ip,
+          port
+        })
     },
     assert.ifError
   )
@@ -41,11 +44,22 @@ test('a lost query is repeated, and neither a new id nor an error passes for a t
 
 test('a walker stays in the IP version and the range of its first address', six, async () => {
   const skipped: string[] = []
-  await using walker = await walkMainline(['[::1]:1', '127.0.0.1:1'], ({ message }) => skipped.push(message))
+  await using walker = await walkMainline(['[::1]:1', '127.0.0.1:1'], ({ message }) =>
+    skipped.push(message)
+  )
   assert.deepEqual(walker.start, [{ address: '[::1]:1' }])
-  assert.match(skipped.join(), /this crawl is by IPv6, and 127.0.0.1:1 is in the separate network of IPv4/)
+  assert.match(
+    skipped.join(),
+    /this crawl is by IPv6, and 127.0.0.1:1 is in the separate network of IPv4/
+  )
   assert.equal(walker.obstacleTo('[::1]:2'), undefined)
-  for (const address of ['[::1]:0', '[fd00::1]:1', '[2001:db8::1]:1', '[::ffff:7f00:1]:1', '[::]:1'])
+  for (const address of [
+    '[::1]:0',
+    '[fd00::1]:1',
+    '[2001:db8::1]:1',
+    '[::ffff:7f00:1]:1',
+    '[::]:1'
+  ])
     assert.equal(walker.obstacleTo(address), 'OUT_OF_RANGE', address)
 })
 

@@ -110,6 +110,7 @@ export function query(
 
 /** Dictionaries as objects. */
 export function plain(value: unknown): unknown {
-  if (value instanceof Map) return Object.fromEntries([...value].map(([key, item]) => [key, plain(item)]))
+  if (value instanceof Map)
+    return Object.fromEntries([...value].map(([key, item]) => [key, plain(item)]))
   return Array.isArray(value) ? value.map(plain) : value
 }

@@ -113,7 +113,9 @@ test('of packets that are put at the same time, the latest is stored, and client
   for (let client = 1; client <= 30; client++) {
     const { url, signed, put } = publisher()
     const headers = { 'x-forwarded-for': `192.0.2.${client}` }
-    const statuses = await Promise.all([1n, 3n, 2n].map((timestamp) => put(signed(timestamp), headers)))
+    const statuses = await Promise.all(
+      [1n, 3n, 2n].map((timestamp) => put(signed(timestamp), headers))
+    )
     assert.match(`${statuses}`, /^(204|409),204,(204|409)$/)
     assert.deepEqual(Buffer.from(await (await fetch(url)).arrayBuffer()), signed(3n))
   }
@@ -130,6 +132,9 @@ test('If-Modified-Since does not hide a later packet of the same second', async 
 
 test('an offer of a WebSocket is ignored', async () => {
   const headers = { connection: 'upgrade', upgrade: 'websocket' }
-  const [response] = await once(request(publisher().url, { headers, agent: false }).end(), 'response')
+  const [response] = await once(
+    request(publisher().url, { headers, agent: false }).end(),
+    'response'
+  )
   assert.equal(response.resume().statusCode, 404)
 })

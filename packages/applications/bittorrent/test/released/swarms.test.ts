@@ -20,7 +20,8 @@ test('an object with that code takes today’s announcements, and counts a downl
     event: 'started'
   })
   const keeper = keeperOf(other!, network)
-  for (let times = 0; times < 3; times++) await keeper.announce(HASH, peer(1), { event: 'completed' })
+  for (let times = 0; times < 3; times++)
+    await keeper.announce(HASH, peer(1), { event: 'completed' })
   await keeper.announce(HASH, peer(2), { event: 'completed' })
   await keeper.announce(HASH, peer(3), { event: 'started' })
   await keeper.announce(HASH, peer(3), { event: 'stopped' })
@@ -34,7 +35,13 @@ test('an object with that code takes today’s announcements, and counts a downl
 
 test('at its first start, a tracker copies the peers of those objects into its table', async (t) => {
   const node = await loneNode(t)
-  await new SwarmKeeper(node, { code }).announce(HASH, { ip: '192.0.2.1', port: 7001 }, { seed: true })
+  await new SwarmKeeper(node, { code }).announce(
+    HASH,
+    { ip: '192.0.2.1', port: 7001 },
+    { seed: true }
+  )
   await using gateway = await gatewayAt(node, { folder: temporaryFolder(t) })
-  await eventually(async () => assert.deepEqual(await gateway.ways[2].ask(Buffer.from(HASH)), [7001]))
+  await eventually(async () =>
+    assert.deepEqual(await gateway.ways[2].ask(Buffer.from(HASH)), [7001])
+  )
 })

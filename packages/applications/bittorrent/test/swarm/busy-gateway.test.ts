@@ -71,7 +71,8 @@ test('an announcement that never reaches its object is offered elsewhere, also i
   network.fails = () => false
   await here.swarms.announce(HASH, peer(2), {})
   await until(async () => (await countThere()) === 2, 'the log to be written')
-  for (let port = 1; port <= 100; port++) await here.swarms.announce(HASH, { ip: '203.0.113.1', port }, {})
+  for (let port = 1; port <= 100; port++)
+    await here.swarms.announce(HASH, { ip: '203.0.113.1', port }, {})
   await here.ledger.stop()
   assert.deepEqual([await countThere(), here.puts], [2 + 4, []])
 })
@@ -115,7 +116,10 @@ test('an announcement stays in the ledger if the queue is full', async (t) => {
   const full = await busyGateway(t, new MemoryNetwork(t), 'a')
   for (let at = 0; at < DEFERRED.swarms; at++) await full.swarms.announce(hash(at), peer(1), {})
   await full.swarms.announce(HASH, peer(1), {})
-  assert.deepEqual([full.puts, full.keeper.remembered.swarms], [[], CALM_RATE.size + DEFERRED.swarms])
+  assert.deepEqual(
+    [full.puts, full.keeper.remembered.swarms],
+    [[], CALM_RATE.size + DEFERRED.swarms]
+  )
   assert.deepEqual(await full.offered(), names([peer(1)]))
 })
 

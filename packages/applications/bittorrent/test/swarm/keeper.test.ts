@@ -52,7 +52,9 @@ function node(
 
 const said = (leechers: number, branches = 0): Value => ({
   seeds: new Uint8Array(),
-  leechers: Uint8Array.from(Array.from({ length: leechers }, (_, at) => [10, 0, 0, at, 26, 225]).flat()),
+  leechers: Uint8Array.from(
+    Array.from({ length: leechers }, (_, at) => [10, 0, 0, at, 26, 225]).flat()
+  ),
   counts: [0, leechers],
   completed: 0,
   branches
@@ -60,7 +62,9 @@ const said = (leechers: number, branches = 0): Value => ({
 
 test('keeper: announcements of one swarm are put together, and resolve when they are durable', async () => {
   const { keeper, puts } = node()
-  await Promise.all(Array.from({ length: 1_000 }, (_, at) => keeper.announce(hash(1), peer(at), {})))
+  await Promise.all(
+    Array.from({ length: 1_000 }, (_, at) => keeper.announce(hash(1), peer(at), {}))
+  )
   assert.ok(puts.length <= 6, `${puts.length} puts`)
   assert.equal(
     puts.reduce((sum, { peers }) => sum + peers, 0),
@@ -188,7 +192,10 @@ test('keeper: the cache is refreshed after one second, and no longer answers aft
 
 test('keeper: an answer that has no peers is refused', async () => {
   const odd: Value[] = [null, 'peers', [], { seeds: new Uint8Array(), leechers: new Uint8Array(5) }]
-  odd.push({ ...(said(1) as object), branches: 1_000_000 }, { ...(said(1) as object), completed: -1 })
+  odd.push(
+    { ...(said(1) as object), branches: 1_000_000 },
+    { ...(said(1) as object), completed: -1 }
+  )
   for (const value of odd) {
     const { keeper } = node({ get: () => value })
     await assert.rejects(async () => keeper.peers(hash(1), REQUESTER, { max: 10, family: 4 }), {
@@ -247,8 +254,12 @@ test('keeper: if a refresh fails, the cache answers, and only clients of other s
 
 test('keeper: a peer that the object leaves out is not offered, even just after its announcement', async () => {
   let count = 1
-  const { keeper } = node({ get: () => said(count) }, { declared: { perClient: false, probe: false } })
-  const ask = async () => (await keeper.peers(hash(1), REQUESTER, { max: 10, family: 4 })).map(({ ip }) => ip)
+  const { keeper } = node(
+    { get: () => said(count) },
+    { declared: { perClient: false, probe: false } }
+  )
+  const ask = async () =>
+    (await keeper.peers(hash(1), REQUESTER, { max: 10, family: 4 })).map(({ ip }) => ip)
   await ask()
   await keeper.announce(hash(1), peer(66), {})
   assert.deepEqual([await ask(), await ask()], [['10.0.0.0'], ['10.0.0.0']])
@@ -279,7 +290,9 @@ test('keeper: a peer of the DHT that could not be stored is stored after the out
       if (failures-- > 0) throw new HalleyError('TIMEOUT', 'no answer')
     }
   })
-  await assert.rejects(keeper.announce(hash(1), peer(0), { isPublic: true }), { code: 'SWARM_UNREACHABLE' })
+  await assert.rejects(keeper.announce(hash(1), peer(0), { isPublic: true }), {
+    code: 'SWARM_UNREACHABLE'
+  })
   await until(() => keeper.sample(1).length === 1, 'the peer to be stored')
   assert.deepEqual(
     puts.map(({ peers }) => peers),

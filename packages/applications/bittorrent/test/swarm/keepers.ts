@@ -10,14 +10,23 @@ export const HASH = Buffer.alloc(20, 7)
 export const KEY = `bittorrent/4/${HASH.toString('hex')}`
 export const REQUESTER = { ip: '10.255.255.255', port: 1 }
 
-export const peer = (at: number) => ({ ip: `10.${at >> 16}.${(at >> 8) & 255}.${at & 255}`, port: 6881 })
+export const peer = (at: number) => ({
+  ip: `10.${at >> 16}.${(at >> 8) & 255}.${at & 255}`,
+  port: 6881
+})
 export const keeperOf = (node: TestNode, network: { readonly time: number }) =>
   new SwarmKeeper(node, { code, now: () => network.time })
-export const gateways = (network: TestNetwork) => network.nodes.map((node) => keeperOf(node, network))
-export const names = (peers: readonly Endpoint[]) => peers.map(({ ip, port }) => `${ip}:${port}`).sort()
+export const gateways = (network: TestNetwork) =>
+  network.nodes.map((node) => keeperOf(node, network))
+export const names = (peers: readonly Endpoint[]) =>
+  peers.map(({ ip, port }) => `${ip}:${port}`).sort()
 
 /** Fills a swarm until it has split into the object `below`, and checks that no peer is missing. */
-export async function checkCrowdedSwarm(family: 4 | 6, count: number, below: string): Promise<void> {
+export async function checkCrowdedSwarm(
+  family: 4 | 6,
+  count: number,
+  below: string
+): Promise<void> {
   await using network = await createTestNetwork({ nodes: 3, story: false })
   const [here, there] = gateways(network)
   const address = (at: number) =>

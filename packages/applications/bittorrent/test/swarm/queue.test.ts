@@ -8,7 +8,18 @@ import type { KeeperOptions } from '../../src/swarm/keeper.ts'
 import { BATCH_PEERS, CALM_RATE, DEFERRED, OUTAGE_MS, SILENT_MS } from '../../src/swarm/limits.ts'
 import { WriteBehind, type WriteBehindParts } from '../../src/swarm/write-behind.ts'
 import type { Announcement } from '../../src/swarms.ts'
-import { atPort, CLIENT, fail, hash, idle, portsOf, range, stubbedKeeper, view, WANT } from './stub-node.ts'
+import {
+  atPort,
+  CLIENT,
+  fail,
+  hash,
+  idle,
+  portsOf,
+  range,
+  stubbedKeeper,
+  view,
+  WANT
+} from './stub-node.ts'
 
 const DHT = { isPublic: true }
 const TURN_MS = CALM_RATE.everyMs
@@ -77,7 +88,10 @@ test('a peer’s later announcement keeps what the waiting one has said', async 
   defer(1, 5, { event: 'completed' })
   await announce(1, 5, { seed: true })
   // 1 marks a seed, 4 a completed download, and 8 a peer that did not say what it is.
-  assert.deepEqual([puts[0]!.kinds.map((kind) => kind & 13), puts[0]!.completed], [[1, 0, 0, 8, 5], 1])
+  assert.deepEqual(
+    [puts[0]!.kinds.map((kind) => kind & 13), puts[0]!.completed],
+    [[1, 0, 0, 8, 5], 1]
+  )
   assert.deepEqual(keeper.sample(9), [], 'none of them came by the DHT')
 })
 
@@ -86,8 +100,15 @@ test('in an outage only the DHT’s announcements are repeated, one put a second
   const { keeper, announce, defer, after } = stub
   stub.onPut = () => fail('WRITE_QUORUM_UNMET')
   defer(1, 1, {})
-  assert.deepEqual([await announce(1, 2), await announce(2, 1)], ['SWARM_UNREACHABLE', 'SWARM_UNREACHABLE'])
-  assert.deepEqual(portsOf(await keeper.peers(hash(1), CLIENT, WANT)), [2], 'it is offered meanwhile')
+  assert.deepEqual(
+    [await announce(1, 2), await announce(2, 1)],
+    ['SWARM_UNREACHABLE', 'SWARM_UNREACHABLE']
+  )
+  assert.deepEqual(
+    portsOf(await keeper.peers(hash(1), CLIENT, WANT)),
+    [2],
+    'it is offered meanwhile'
+  )
   assert.deepEqual(await after(0), ['1:1,2', '2:1'])
   await after(TURN_MS)
   assert.deepEqual(
@@ -109,7 +130,10 @@ test('in an outage only the DHT’s announcements are repeated, one put a second
   for (const code of ['REFUSED', 'BUDGET_EXCEEDED']) {
     stub.onPut = () => fail(code)
     await announce(code.length, 1)
-    assert.deepEqual([keeper.hasDeferred, await keeper.peers(hash(code.length), CLIENT, WANT)], [false, []])
+    assert.deepEqual(
+      [keeper.hasDeferred, await keeper.peers(hash(code.length), CLIENT, WANT)],
+      [false, []]
+    )
   }
 })
 
@@ -122,7 +146,10 @@ test('a failed put neither repeats a peer that has left since, nor begins the ne
   put.resolve()
   assert.deepEqual([await stub.after(TURN_MS), stub.keeper.hasDeferred], [['1:1', '1:'], false])
   for (const port of range(3 * BATCH_PEERS)) stub.defer(2, port)
-  assert.deepEqual([(await stub.after(OUTAGE_MS)).length, (await stub.after(OUTAGE_MS)).length], [1, 1])
+  assert.deepEqual(
+    [(await stub.after(OUTAGE_MS)).length, (await stub.after(OUTAGE_MS)).length],
+    [1, 1]
+  )
 })
 
 test('a stop drops what is deferred, waits for the puts in flight, and repeats nothing', async (t) => {
@@ -150,7 +177,10 @@ test('the deferred peers are limited, and so are the repeated ones', async (t) =
   keeper.dropRefused((infoHash) => hash(2).equals(infoHash))
   assert.deepEqual([keeper.hasDeferred, keeper.canDefer(hash(2), CLIENT)], [false, true])
   for (const swarm of range(DEFERRED.swarms)) defer(swarm, 1)
-  assert.deepEqual([keeper.canDefer(hash(0), CLIENT), keeper.canDefer(hash(1), CLIENT)], [false, true])
+  assert.deepEqual(
+    [keeper.canDefer(hash(0), CLIENT), keeper.canDefer(hash(1), CLIENT)],
+    [false, true]
+  )
 })
 
 test('a public address keeps its latest peers, and a private one all', async (t) => {
@@ -202,7 +232,11 @@ test('deferred peers get a quarter of a full answer, and half of one that was no
   ] as const) {
     gateway.onGet = () => view(range(stored))
     const ports = portsOf(await gateway.offered(8))
-    assert.deepEqual([ports.length, ports.filter((port) => port > 100).length], [8, fromLedger], `${stored}`)
+    assert.deepEqual(
+      [ports.length, ports.filter((port) => port > 100).length],
+      [8, fromLedger],
+      `${stored}`
+    )
   }
 })
 

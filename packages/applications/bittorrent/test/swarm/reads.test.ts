@@ -13,7 +13,18 @@ import {
 } from '../../src/swarm/limits.ts'
 import { checksumsOf } from '../../src/swarm/shortcuts.ts'
 import { upgrading } from '../../src/swarm/upgrading.ts'
-import { atPort, CLIENT, fail, hash, idle, portsOf, range, stubbedKeeper, view, WANT } from './stub-node.ts'
+import {
+  atPort,
+  CLIENT,
+  fail,
+  hash,
+  idle,
+  portsOf,
+  range,
+  stubbedKeeper,
+  view,
+  WANT
+} from './stub-node.ts'
 
 const KEEPING = { declared: { perClient: false, probe: true } }
 
@@ -21,7 +32,9 @@ test('an object with perClient is asked for each client, and so is one branch of
   const stub = stubbedKeeper({ declared: { perClient: true, probe: false } })
   stub.onGet = ({ key }) => (key.split('/').length === 3 ? view([1, 2], [3], 2) : view([4]))
   const ask = async (seedsFirst: boolean, max: number, client = atPort(2)) =>
-    portsOf(await stub.keeper.peers(hash(1), client, { max, family: 4, seedsFirst, protocol: 'udp' }))
+    portsOf(
+      await stub.keeper.peers(hash(1), client, { max, family: 4, seedsFirst, protocol: 'udp' })
+    )
   assert.deepEqual(await ask(true, 9), [3, 4, 1])
   assert.deepEqual(stub.gets[0]!.payload, {
     most: 9,
@@ -46,9 +59,12 @@ test('a chooser’s cache has all peers, and each of them occurs in its samples'
   const [usual, stub] = [stubbedKeeper(), stubbedKeeper({ cachesAll: true })]
   await usual.keeper.peers(hash(1), CLIENT, WANT)
   stub.onGet = () => view(range(20), range(20, 21))
-  const ask = (isSample: boolean) => stub.keeper.peers(hash(1), CLIENT, { max: 8, family: 4, isSample })
+  const ask = (isSample: boolean) =>
+    stub.keeper.peers(hash(1), CLIENT, { max: 8, family: 4, isSample })
   const firsts = async (isSample: boolean) =>
-    (await Promise.all(range(600).map(() => ask(isSample)))).flatMap((peers) => portsOf(peers.slice(0, 2)))
+    (await Promise.all(range(600).map(() => ask(isSample)))).flatMap((peers) =>
+      portsOf(peers.slice(0, 2))
+    )
   assert.deepEqual([new Set(await firsts(false)).size, new Set(await firsts(true)).size], [2, 40])
   assert.deepEqual(
     [usual.gets[0]!.payload, stub.gets[0]!.payload],
@@ -74,7 +90,10 @@ test('the operator’s object is read again for a newcomer to a small swarm, eve
     await ask()
     return stub.gets.splice(0).length
   }
-  assert.deepEqual([await getsAfter(1, false), await getsAfter(2, true), await getsAfter(1, true)], [2, 0, 1])
+  assert.deepEqual(
+    [await getsAfter(1, false), await getsAfter(2, true), await getsAfter(1, true)],
+    [2, 0, 1]
+  )
   stub.onGet = () => view(range(VIEW_PEERS))
   assert.deepEqual([await getsAfter(500, false), await getsAfter(501, false)], [1, 0])
 })
@@ -94,7 +113,12 @@ test('a peer that left the operator’s object and returns is offered again', as
 })
 
 test('a built-in swarm that was just found empty is created with one put', async () => {
-  const creates = async (options: object, found: Value | undefined, waitMs = 0, isSecond = false) => {
+  const creates = async (
+    options: object,
+    found: Value | undefined,
+    waitMs = 0,
+    isSecond = false
+  ) => {
     const stub = stubbedKeeper(options)
     stub.onGet = () => found
     await stub.keeper.peers(hash(1), CLIENT, WANT)
@@ -151,7 +175,10 @@ test('gets in flight are limited, and the addresses that wait take turns', async
   stub.onGet = () => new Promise((resolve) => waiting.push(() => resolve(view([]))))
   const ask = (swarm: number, ip: string) => stub.keeper.peers(hash(swarm), atPort(1, ip), WANT)
   const asked = range(MAX_CONCURRENT_GETS).map((at) => ask(0x100 + at, `10.0.1.${at}`))
-  asked.push(...[1, 2, 3].map((at) => ask(at, '10.0.2.1')), ...[4, 5].map((at) => ask(at, '10.0.2.2')))
+  asked.push(
+    ...[1, 2, 3].map((at) => ask(at, '10.0.2.1')),
+    ...[4, 5].map((at) => ask(at, '10.0.2.2'))
+  )
   await idle()
   assert.equal(stub.gets.splice(0).length, MAX_CONCURRENT_GETS)
   while (waiting.length > 0) {
@@ -168,7 +195,8 @@ test('a busy gateway skips the get of a swarm only if that is small, whole and u
     stub.onGet = ({ key }) => (key.endsWith('01') ? found : undefined)
     await stub.keeper.peers(hash(1), CLIENT, WANT)
     stub.now += VIEW_STALE_MS + 1
-    if (isBusy) for (const at of range(CALM_RATE.size)) await stub.keeper.peers(hash(at << 8), CLIENT, WANT)
+    if (isBusy)
+      for (const at of range(CALM_RATE.size)) await stub.keeper.peers(hash(at << 8), CLIENT, WANT)
     stub.gets.length = 0
     assert.notDeepEqual(await stub.keeper.peers(hash(1), CLIENT, WANT), [])
     return stub.gets.length
@@ -184,7 +212,10 @@ test('a busy gateway caches nothing for an unknown swarm', async () => {
   const stub = stubbedKeeper({ checksumOf: () => null })
   for (const at of range(CALM_RATE.size + 9))
     assert.deepEqual(await stub.keeper.peers(hash(at), CLIENT, WANT), [])
-  assert.deepEqual([stub.gets.length, stub.keeper.remembered.swarms], [CALM_RATE.size, CALM_RATE.size])
+  assert.deepEqual(
+    [stub.gets.length, stub.keeper.remembered.swarms],
+    [CALM_RATE.size, CALM_RATE.size]
+  )
 })
 
 test('shortcuts: a copy counts only at a node that gets all writes, and its absence only at a home of every key', () => {
@@ -194,7 +225,8 @@ test('shortcuts: a copy counts only at a node that gets all writes, and its abse
       peers: () => peers,
       copyChecksum: (key: string) => (key === 'stored' ? 7 : null)
     } as unknown as HalleyNode)
-  const checksums = (status: object, peers?: object[]) => ['stored', 'absent'].map(shortcuts(status, peers))
+  const checksums = (status: object, peers?: object[]) =>
+    ['stored', 'absent'].map(shortcuts(status, peers))
   assert.deepEqual(
     [checksums({}), checksums({ copies: {} })],
     [
@@ -226,8 +258,8 @@ test('an object with other code gets the deployed code, and continues with its o
       deploy: async (_key: string, what: object) => seen.push(what) && deploy()
     }
     const store = upgrading(node as unknown as HalleyNode, 'new', () => seen.push('reported'))
-    await (request === 'get' ? store.get('key', options) : store.put('key', options)).catch((error) =>
-      seen.push(error.code)
+    await (request === 'get' ? store.get('key', options) : store.put('key', options)).catch(
+      (error) => seen.push(error.code)
     )
     return seen
   }
@@ -236,7 +268,11 @@ test('an object with other code gets the deployed code, and continues with its o
   assert.deepEqual(await requests('get', { ownCopy: true }, ''), ['any'])
   assert.deepEqual(await requests('put', { code: 'new' }, ''), ['any'])
   assert.deepEqual(await requests('get', {}, 'TIMEOUT'), ['pinned', 'TIMEOUT'])
-  assert.deepEqual(await requests('put', { update: true }, 'PIN_MISMATCH'), ['pinned', deployed, 'any'])
+  assert.deepEqual(await requests('put', { update: true }, 'PIN_MISMATCH'), [
+    'pinned',
+    deployed,
+    'any'
+  ])
   assert.deepEqual(await requests('get', {}, 'PIN_MISMATCH', () => fail('NOT_FOUND')), [
     'pinned',
     deployed,

@@ -45,7 +45,8 @@ export function stubbedKeeper(options: Partial<KeeperOptions> = {}) {
     async put(key: string, { value: { news }, code }: { value: { news: News }; code?: string }) {
       const split = (bytes: Uint8Array, width: number) =>
         range(bytes.length / width, 0).map((at) => bytes.subarray(at * width, (at + 1) * width))
-      const ports = (records: Uint8Array[]) => records.map((record) => readCompact(record, 0, 4).port)
+      const ports = (records: Uint8Array[]) =>
+        records.map((record) => readCompact(record, 0, 4).port)
       const records = split(news.peers, 16)
       puts.push({
         swarm: Number.parseInt(key.split('/')[2]!, 16),
@@ -63,7 +64,11 @@ export function stubbedKeeper(options: Partial<KeeperOptions> = {}) {
       return { found: value !== undefined, value }
     }
   }
-  const keeper = new SwarmKeeper(node as unknown as KeeperNode, { code: '', now: () => stub.now, ...options })
+  const keeper = new SwarmKeeper(node as unknown as KeeperNode, {
+    code: '',
+    now: () => stub.now,
+    ...options
+  })
   return Object.assign(stub, { keeper })
 }
 

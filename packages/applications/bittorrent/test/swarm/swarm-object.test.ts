@@ -8,7 +8,17 @@ import { SwarmKeeper } from '../../src/swarm/keeper.ts'
 import { knownPeer, recordOf } from '../../src/swarm/record.ts'
 import { upgrading } from '../../src/swarm/upgrading.ts'
 import type { SwarmPeer } from '../../src/swarms.ts'
-import { checkCrowdedSwarm, code, gateways, HASH, KEY, keeperOf, names, peer, REQUESTER } from './keepers.ts'
+import {
+  checkCrowdedSwarm,
+  code,
+  gateways,
+  HASH,
+  KEY,
+  keeperOf,
+  names,
+  peer,
+  REQUESTER
+} from './keepers.ts'
 
 test('swarm object: a peer announced at one gateway is offered by another until it stops', async () => {
   await using network = await createTestNetwork()
@@ -51,14 +61,24 @@ test('swarm object: the gateway that took an announcement offers the peer at onc
   const cached = here!.peers(HASH, REQUESTER, { max: 10, family: 4 })
   assert.ok(Array.isArray(cached), 'answered from the cache')
   assert.deepEqual(names(cached), names([peer(1)]))
-  assert.deepEqual(await here!.peers(HASH, peer(1), { max: 10, family: 4 }), [], 'nobody is offered itself')
+  assert.deepEqual(
+    await here!.peers(HASH, peer(1), { max: 10, family: 4 }),
+    [],
+    'nobody is offered itself'
+  )
 })
 
 test('swarm object: concurrent announcements at several gateways are all kept', async () => {
   await using network = await createTestNetwork()
   const keepers = gateways(network)
-  await Promise.all(Array.from({ length: 300 }, (_, at) => keepers[at % 5]!.announce(HASH, peer(at), {})))
-  assert.deepEqual(await gateways(network)[0]!.scrape(HASH), { seeds: 0, leechers: 300, completed: 0 })
+  await Promise.all(
+    Array.from({ length: 300 }, (_, at) => keepers[at % 5]!.announce(HASH, peer(at), {}))
+  )
+  assert.deepEqual(await gateways(network)[0]!.scrape(HASH), {
+    seeds: 0,
+    leechers: 300,
+    completed: 0
+  })
 })
 
 for (const secrets of [['ours'], []])
@@ -70,9 +90,15 @@ for (const secrets of [['ours'], []])
     const announceAt = async (at: number) => {
       const node = network.nodes[at] as unknown as HalleyNode
       const store = upgrading(node, newer, (line) => reports.push(line))
-      await new SwarmKeeper(store, { code: newer, now: () => network.time }).announce(HASH, peer(at + 2), {})
+      await new SwarmKeeper(store, { code: newer, now: () => network.time }).announce(
+        HASH,
+        peer(at + 2),
+        {}
+      )
       await network.advance('5s')
-      return network.replicas(KEY).some(({ versions }) => 'isNewer' in (versions[0]!.state as object))
+      return network
+        .replicas(KEY)
+        .some(({ versions }) => 'isNewer' in (versions[0]!.state as object))
     }
     assert.equal(await announceAt(1), secrets.length > 0)
     if (secrets.length > 0) assert.deepEqual(reports, [])
@@ -88,7 +114,9 @@ test('swarm object: announcements on both sides of a split are all kept', async 
   network.partition(network.nodes.slice(0, 3))
   await network.advance('10s')
   await Promise.all(
-    Array.from({ length: 400 }, (_, at) => keepers[at % 6]!.announce(HASH, peer(at), { event: 'completed' }))
+    Array.from({ length: 400 }, (_, at) =>
+      keepers[at % 6]!.announce(HASH, peer(at), { event: 'completed' })
+    )
   )
   network.heal()
   await network.advance('3m')
@@ -110,7 +138,9 @@ test('swarm object: offers the nearest peers, seeds first if wanted, and some ra
   // A hundred at each, of which every fifth is a seed.
   const all = Array.from({ length: 400 }, (_, at) => at)
   await Promise.all(
-    all.map((at) => keepers[at % 4]!.announce(HASH, peer(at), { seed: Math.floor(at / 4) % 5 === 0 }))
+    all.map((at) =>
+      keepers[at % 4]!.announce(HASH, peer(at), { seed: Math.floor(at / 4) % 5 === 0 })
+    )
   )
   const gatewayOf = ({ ip }: SwarmPeer) => Number(ip.split('.')[3]) % 4
   for (const [at, keeper] of gateways(network).entries()) {
@@ -120,12 +150,19 @@ test('swarm object: offers the nearest peers, seeds first if wanted, and some ra
     assert.deepEqual(new Set(offered.slice(0, 15).map(gatewayOf)), new Set([at]))
     for (const draw of [0, 0.5, 0.999]) {
       const random = t.mock.method(Math, 'random', () => draw)
-      const leechers = await keeper.peers(HASH, REQUESTER, { max: 60, family: 4, seedsFirst: false })
+      const leechers = await keeper.peers(HASH, REQUESTER, {
+        max: 60,
+        family: 4,
+        seedsFirst: false
+      })
       random.mock.restore()
       assert.ok(leechers.every(({ seed }) => !seed))
       assert.deepEqual(new Set(leechers.slice(0, 45).map(gatewayOf)), new Set([at]))
       const others = leechers.slice(45).filter((one) => gatewayOf(one) !== at).length
-      assert.ok(others >= 5, `only ${others} of the 15 random peers are no neighbours, with the draw ${draw}`)
+      assert.ok(
+        others >= 5,
+        `only ${others} of the 15 random peers are no neighbours, with the draw ${draw}`
+      )
     }
   }
 })
@@ -151,7 +188,8 @@ for (const bytes of [4, 16])
     await using network = await createTestNetwork({ nodes: 3 })
     const [node] = network.nodes
     const place = { vector: [10, -20, 30], height: 2, error: 0.2 } as const
-    const address = (at: number) => (bytes === 4 ? peer(at) : { ip: `2001:db8::${at + 1}`, port: 6881 })
+    const address = (at: number) =>
+      bytes === 4 ? peer(at) : { ip: `2001:db8::${at + 1}`, port: 6881 }
     for (let from = 0; from < 900; from += 150) {
       const records = Array.from({ length: 150 }, (_, at) =>
         recordOf(knownPeer(address(from + at), at % 3 === 0), network.time, place)
@@ -175,7 +213,10 @@ test('swarm object: drops a peer after 45 minutes without an announcement, and d
   await network.advance('40m')
   await here!.announce(HASH, peer(2), {})
   await network.advance('30m')
-  assert.deepEqual(names(await here!.peers(HASH, REQUESTER, { max: 10, family: 4 })), names([peer(2)]))
+  assert.deepEqual(
+    names(await here!.peers(HASH, REQUESTER, { max: 10, family: 4 })),
+    names([peer(2)])
+  )
   await network.advance('2h')
   assert.equal((await network.nodes[0]!.get(KEY)).found, false)
 })
@@ -185,11 +226,23 @@ test('swarm object: accepts announcements from a gateway with a wrong clock', as
   const [node] = network.nodes
   const hours = [-8, 0, 8].map((ahead) => ahead * 3_600_000)
   for (const [at, ms] of hours.entries())
-    await new SwarmKeeper(node!, { code, now: () => network.time + ms }).announce(HASH, peer(at), {})
+    await new SwarmKeeper(node!, { code, now: () => network.time + ms }).announce(
+      HASH,
+      peer(at),
+      {}
+    )
   await network.advance('40m')
-  assert.deepEqual(await keeperOf(node!, network).scrape(HASH), { seeds: 0, leechers: 3, completed: 0 })
+  assert.deepEqual(await keeperOf(node!, network).scrape(HASH), {
+    seeds: 0,
+    leechers: 3,
+    completed: 0
+  })
   await network.advance('30m')
-  assert.deepEqual(await keeperOf(node!, network).scrape(HASH), { seeds: 0, leechers: 0, completed: 0 })
+  assert.deepEqual(await keeperOf(node!, network).scrape(HASH), {
+    seeds: 0,
+    leechers: 0,
+    completed: 0
+  })
 })
 
 test('swarm object: counts a completed download once, however often it is reported', async () => {
@@ -200,7 +253,11 @@ test('swarm object: counts a completed download once, however often it is report
     await keeper.announce(HASH, peer(1), { seed: true })
   }
   await gateways(network)[1]!.announce(HASH, peer(2), { event: 'completed' })
-  assert.deepEqual(await gateways(network)[0]!.scrape(HASH), { seeds: 2, leechers: 0, completed: 2 })
+  assert.deepEqual(await gateways(network)[0]!.scrape(HASH), {
+    seeds: 2,
+    leechers: 0,
+    completed: 2
+  })
 })
 
 test('swarm object: a seed stays one if a later announcement does not say what it is', async () => {
@@ -236,7 +293,11 @@ test('swarm object: refuses malformed announcements', async () => {
     await assert.rejects(node!.put(KEY, { value, update: true }), (error: HalleyError) =>
       ['REFUSED', 'HANDLER_THREW'].includes(error.code)
     )
-  assert.deepEqual(await keeperOf(node!, network).scrape(HASH), { seeds: 0, leechers: 1, completed: 0 })
+  assert.deepEqual(await keeperOf(node!, network).scrape(HASH), {
+    seeds: 0,
+    leechers: 1,
+    completed: 0
+  })
 })
 
 for (const family of [4, 6] as const)
@@ -250,7 +311,11 @@ for (const family of [4, 6] as const)
 
 test('swarm object: a public address keeps only its latest ports', async () => {
   await using network = await createTestNetwork()
-  const here = new SwarmKeeper(network.nodes[0]!, { code, now: () => network.time, peersPerAddress: 2 })
+  const here = new SwarmKeeper(network.nodes[0]!, {
+    code,
+    now: () => network.time,
+    peersPerAddress: 2
+  })
   const ports = Array.from({ length: 400 }, (_, at) => ({ ip: '198.18.0.1', port: 1 + at }))
   await Promise.all([peer(1), ...ports].map((one) => here.announce(HASH, one, {})))
   for (const keeper of [here, gateways(network)[1]!])

@@ -11,7 +11,8 @@ import { MemoryNetwork } from './memory-network.ts'
 test('records that are appended during a flush are written by the next one, and no head counts an unwritten page', async () => {
   const values = new Map<string, unknown>()
   const record = new Uint8Array(PAGE_BYTES / 8)
-  const append = (count: number) => range(count).forEach(() => void log.append(1, record, 0, record.length))
+  const append = (count: number) =>
+    range(count).forEach(() => void log.append(1, record, 0, record.length))
   let meanwhile = [8, 0, 1]
   const node = {
     coordinates: () => undefined,
@@ -62,7 +63,8 @@ test('a write of the log that arrives late does not replace a later one', async 
 test('a deferred peer is logged without a further request, or else at a stop', async (t) => {
   const network = new MemoryNetwork(t)
   const [here, there] = [network.gateway('a'), network.gateway('b')]
-  const portsThere = () => there.ledger.commit().then(() => portsOf(there.table.peers(hash(1), CLIENT, WANT)))
+  const portsThere = () =>
+    there.ledger.commit().then(() => portsOf(there.table.peers(hash(1), CLIENT, WANT)))
   here.table.announceBehind(hash(1), atPort(1, '10.0.0.1'), {})
   await until(async () => (await portsThere()).length === 1, 'the next tick')
   here.table.announceBehind(hash(1), atPort(2, '10.0.0.2'), {})
@@ -81,7 +83,10 @@ test('an outage adds nothing to the log in memory, and what the log has refused 
   table.announceBehind(hash(1), atPort(2), {})
   await assert.rejects(table.announce(hash(1), atPort(3), {}))
   await assert.rejects(table.announce(hash(1), atPort(4), { event: 'completed' }))
-  assert.deepEqual([mock.callCount(), portsOf(table.peers(hash(1), CLIENT, WANT)).sort()], [0, [1, 2, 3]])
+  assert.deepEqual(
+    [mock.callCount(), portsOf(table.peers(hash(1), CLIENT, WANT)).sort()],
+    [0, [1, 2, 3]]
+  )
   assert.deepEqual(await table.scrapeAll([hash(1)]), [{ seeds: 0, leechers: 3, completed: 0 }])
   network.fails = () => false
   await ledger.commit()
@@ -114,7 +119,9 @@ test('a peer’s time is the one measured here, or else that by way of its gatew
 
 test('spares take turns, whether or not all of them fit into an answer', async (t) => {
   const { table } = new MemoryNetwork(t).gateway('a')
-  await Promise.all(range(10).map((port) => table.announce(hash(1), atPort(port), { seed: port > 5 })))
+  await Promise.all(
+    range(10).map((port) => table.announce(hash(1), atPort(port), { seed: port > 5 }))
+  )
   const ask = (max: number) => table.peers(hash(1), CLIENT, { max, family: 4, seedsFirst: false })
   const seenAt = (max: number, at: number) => new Set(range(4).map(() => ask(max)[at]!.port)).size
   assert.deepEqual([seenAt(50, 2), seenAt(50, 6), seenAt(3, 2)], [4, 4, 4])

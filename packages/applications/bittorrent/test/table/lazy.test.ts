@@ -41,7 +41,13 @@ test('a stop logs the rest', async (t) => {
 
 test('the bytes of a user are durable before the answer, also within a lazy round', async (t) => {
   const { ledger, table, traffic, there, loggedPeers } = await busyGateway(t)
-  const client = { key: 'KEY', infoHash: hash(1), peerId: hash(9), channel: '4', lifetimeMs: 60_000 }
+  const client = {
+    key: 'KEY',
+    infoHash: hash(1),
+    peerId: hash(9),
+    channel: '4',
+    lifetimeMs: 60_000
+  }
   await traffic.report({ ...client, event: 'started', bytes: [0, 0] })
   await ledger.commitSoft(() => void traffic.report({ ...client, bytes: [5, 7] }))
   await table.announce(hash(1), atPort(2), {})

@@ -27,7 +27,8 @@ const times = <T>(length: number, make: (at: number) => T) =>
   Promise.all(Array.from({ length }, (_, at) => make(at)))
 const countsAt = async ({ table }: { table: SwarmTable }) =>
   Object.values((await table.scrapeAll([HASH]))[0]!)
-const logsIn = ({ values }: MemoryNetwork) => [...values.keys()].filter((key) => /log\/\w+$/.test(key))
+const logsIn = ({ values }: MemoryNetwork) =>
+  [...values.keys()].filter((key) => /log\/\w+$/.test(key))
 const report = (
   { traffic }: { traffic: Traffic },
   uploaded: number,
@@ -56,7 +57,8 @@ test('rows: behave like a set', async () => {
       if (!isAdded && model.delete(number)) rows.remove(row)
     }
     const held = new Set<number>()
-    for (let row = rows.after(0); row !== 0; row = rows.after(row)) held.add(rows.bytes.readUInt16BE(row))
+    for (let row = rows.after(0); row !== 0; row = rows.after(row))
+      held.add(rows.bytes.readUInt16BE(row))
     assert.deepEqual([held, rows.size], [model, model.size])
   }
   await fc.assert(fc.property(steps, check), { seed: 1, numRuns: 30 })
@@ -96,11 +98,15 @@ test('table: offers as many peers as are wanted, each in turn, and never the cli
   await times(300, (at) => table.announce(HASH, peer(at), { seed: at < 220 }))
   const ask = (max: number, seedsFirst: boolean, who = 0) =>
     table.peers(HASH, peer(who), { max, family: 4, seedsFirst })
-  const seedsAmong = (peers: { seed: boolean }[]) => [peers.filter(({ seed }) => seed).length, peers.length]
+  const seedsAmong = (peers: { seed: boolean }[]) => [
+    peers.filter(({ seed }) => seed).length,
+    peers.length
+  ]
   assert.deepEqual(seedsAmong(ask(200, true, 299)), [150, 200], 'leechers also meet each other')
   assert.deepEqual(seedsAmong(ask(50, false)), [0, 50], 'a seed needs no seeds')
   for (const who of [0, 299])
-    for (const max of [298, 299, 400]) assert.equal(ask(max, who > 0, who).length, Math.min(max, 299))
+    for (const max of [298, 299, 400])
+      assert.equal(ask(max, who > 0, who).length, Math.min(max, 299))
   const seen = new Set(
     Array.from({ length: 6 }, () => ask(50, true))
       .flat()
@@ -112,8 +118,14 @@ test('table: offers as many peers as are wanted, each in turn, and never the cli
 test('table: the further ports of an address, or hosts of a /64, get only the room that other peers leave', async (t) => {
   const { table } = new MemoryNetwork(t).gateway('a')
   for (const family of [4, 6] as const) {
-    const other = (at: number) => ({ ip: family === 4 ? `198.18.${at}.1` : `2001:db8:${at + 1}::1`, port: 1 })
-    const crowd = (at: number) => ({ ip: family === 4 ? '198.19.0.1' : `2001:db8::${at + 1}`, port: 2 + at })
+    const other = (at: number) => ({
+      ip: family === 4 ? `198.18.${at}.1` : `2001:db8:${at + 1}::1`,
+      port: 1
+    })
+    const crowd = (at: number) => ({
+      ip: family === 4 ? '198.19.0.1' : `2001:db8::${at + 1}`,
+      port: 2 + at
+    })
     const ports = (max: number) =>
       table.peers(HASH, other(99), { max, family, seedsFirst: true }).map(({ port }) => port)
     await times(5, (at) => table.announce(HASH, other(at), { seed: at < 2 }))
@@ -147,9 +159,13 @@ test('table: prefers the peers of near gateways, but not only', async (t) => {
   const fromFar = await times(20, () =>
     near.table.peers(HASH, NOBODY, { max: 20, family: 4, seedsFirst: false })
   )
-  const counts = fromFar.map((peers) => peers.filter(({ ip }) => Number(ip.split('.')[3]) % 2 === 1).length)
+  const counts = fromFar.map(
+    (peers) => peers.filter(({ ip }) => Number(ip.split('.')[3]) % 2 === 1).length
+  )
   assert.ok(
-    fromFar.every(({ length }) => length === 20) && Math.max(...counts) <= 5 && Math.max(...counts) > 0,
+    fromFar.every(({ length }) => length === 20) &&
+      Math.max(...counts) <= 5 &&
+      Math.max(...counts) > 0,
     `${counts}`
   )
 })
@@ -157,9 +173,12 @@ test('table: prefers the peers of near gateways, but not only', async (t) => {
 test('table: a completed download counts once, and outlives the peers by a week', async (t) => {
   const network = new MemoryNetwork(t)
   const [a, b] = [network.gateway('a'), network.gateway('b')]
-  for (const { table } of [a, b, a]) await table.announce(HASH, peer(1), { event: 'completed', client: 'id' })
+  for (const { table } of [a, b, a])
+    await table.announce(HASH, peer(1), { event: 'completed', client: 'id' })
   await a.table.announce(HASH, { ip: '2001:db8::1', port: 1 }, { event: 'completed', client: 'id' })
-  await Promise.all([a, b].map(({ table }, at) => table.announce(HASH, peer(2 + at), { event: 'completed' })))
+  await Promise.all(
+    [a, b].map(({ table }, at) => table.announce(HASH, peer(2 + at), { event: 'completed' }))
+  )
   assert.deepEqual(await countsAt(b), [4, 0, 3])
   for (const [ms, expected] of [
     [44 * 60_000, [4, 0, 3]],
@@ -181,7 +200,8 @@ test('table: a flood does not grow the log without bound, and a crash during a c
   const flood = () => times(20, () => a.ledger.commit(() => a.ledger.send(Buffer.alloc(60_000))))
   await a.table.announce(HASH, peer(99_999), {})
   await Promise.all([report(a, 0), report(a, 5)])
-  const head = () => network.values.get(logsIn(network)[0]!) as { generation: number; older: number }
+  const head = () =>
+    network.values.get(logsIn(network)[0]!) as { generation: number; older: number }
   while (head().generation < 3) await flood()
   a.crash()
   assert.ok(head().older > 0, 'the compaction has not ended')
@@ -225,7 +245,11 @@ test('table: an announcement that is not durable is not acknowledged, and its re
   const network = new MemoryNetwork(t)
   const a = network.gateway('a')
   const announce = () =>
-    Promise.all([a.table.announce(HASH, peer(1), { event: 'completed' }), report(a, 0), report(a, 100)])
+    Promise.all([
+      a.table.announce(HASH, peer(1), { event: 'completed' }),
+      report(a, 0),
+      report(a, 100)
+    ])
   for (const fails of [
     () => true,
     (_: string, isWrite: boolean) => isWrite,
@@ -257,7 +281,8 @@ test('traffic: only increases count, at whichever gateway and however often they
       await Promise.all(all.map(({ ledger }) => ledger.commit()))
       if (round === 3) network.now += 11_000
       for (const { ledger } of all) ledger.expire()
-      for (const { traffic } of all) assert.deepEqual(traffic.of('KEY'), [uploaded, 2 * uploaded], why)
+      for (const { traffic } of all)
+        assert.deepEqual(traffic.of('KEY'), [uploaded, 2 * uploaded], why)
     }
   }
   await report(a, 0, { event: 'started' })
@@ -337,7 +362,9 @@ test('table: a download that is reported to all gateways at once counts once at 
   const network = new MemoryNetwork(t)
   const all = ['a', 'b', 'c'].map((id) => network.gateway(id))
   const announce = (what: Announcement) =>
-    Promise.all(all.map(({ table }, at) => table.announce(HASH, peer(at), { ...what, client: 'id' })))
+    Promise.all(
+      all.map(({ table }, at) => table.announce(HASH, peer(at), { ...what, client: 'id' }))
+    )
   for (const downloads of [1, 2]) {
     for (const [at, { table }] of all.entries())
       await table.announce(HASH, peer(at), { event: 'started', seed: false, client: 'id' })
@@ -345,7 +372,8 @@ test('table: a download that is reported to all gateways at once counts once at 
     network.fails = (_, isWrite, key) => !isWrite && key.includes('/log/')
     await announce({ event: 'completed' })
     network.fails = () => false
-    for (const gateway of [...all, ...all]) assert.deepEqual(await countsAt(gateway), [3, 0, downloads])
+    for (const gateway of [...all, ...all])
+      assert.deepEqual(await countsAt(gateway), [3, 0, downloads])
     network.now += 11_000
     for (const { ledger } of all) ledger.expire()
     for (const gateway of [...all, network.gateway(`new ${downloads}`)])
@@ -393,7 +421,9 @@ test('browsers: one that stays connected does not expire, and one of a crashed g
     server.close()
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  await (await browser(t, `127.0.0.1:${(server.address() as AddressInfo).port}`, HASH, 'a')).ask({ left: 0 })
+  await (await browser(t, `127.0.0.1:${(server.address() as AddressInfo).port}`, HASH, 'a')).ask({
+    left: 0
+  })
   const after = async (minutes: number) => {
     network.now += minutes * 60_000
     web.renew()
@@ -414,7 +444,8 @@ test('table: announcements continue while any other node is paused, and leave no
   await gateway.table.announce(HASH, peer(0), {})
   for (const [at, node] of network.nodes.slice(1).entries()) {
     node.pause(20_000)
-    for (let count = 1; count <= 3; count++) await gateway.table.announce(HASH, peer(3 * at + count), {})
+    for (let count = 1; count <= 3; count++)
+      await gateway.table.announce(HASH, peer(3 * at + count), {})
     await network.advance('1m')
   }
   await gateway.table.announce(HASH, peer(0), {})

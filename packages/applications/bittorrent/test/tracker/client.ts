@@ -13,9 +13,15 @@ export function percent(bytes: Uint8Array): string {
   return [...bytes].map((byte) => `%${byte.toString(16).padStart(2, '0')}`).join('')
 }
 
-export async function httpGet(address: string, path: string): Promise<{ status: number; answer: Answer }> {
+export async function httpGet(
+  address: string,
+  path: string
+): Promise<{ status: number; answer: Answer }> {
   const response = await fetch(`http://${address}${path}`)
-  return { status: response.status, answer: decode(Buffer.from(await response.arrayBuffer())) as Answer }
+  return {
+    status: response.status,
+    answer: decode(Buffer.from(await response.arrayBuffer())) as Answer
+  }
 }
 
 export function announcePath(infoHash: Uint8Array, port: number, more = ''): string {
@@ -110,7 +116,12 @@ export async function browser(
   const id = character.repeat(20)
   const send = (fields: object) =>
     socket.send(
-      JSON.stringify({ action: 'announce', info_hash: infoHash.toString('latin1'), peer_id: id, ...fields })
+      JSON.stringify({
+        action: 'announce',
+        info_hash: infoHash.toString('latin1'),
+        peer_id: id,
+        ...fields
+      })
     )
   const next = () => until(() => unread.shift(), `a message for ${character}`)
   const ask = (fields: object = {}) => {

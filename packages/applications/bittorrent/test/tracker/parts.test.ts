@@ -42,7 +42,11 @@ test('connection ids: are valid for one address and two hours, and show their ag
     assert.ok(ids.age(id, FROM, now + 100)! <= 104)
     assert.ok(ids.age(id, FROM, now + 7_199_000) !== undefined)
     assert.equal(ids.age(id, FROM, now + 7_205_000), undefined)
-    assert.equal(ids.age(id, FROM, now + 2 ** 24 * 4), undefined, 'nor when its time comes round again')
+    assert.equal(
+      ids.age(id, FROM, now + 2 ** 24 * 4),
+      undefined,
+      'nor when its time comes round again'
+    )
     assert.equal(ids.age(id, FROM, now - 30_000), 0, 'another gateway’s clock may be behind')
     assert.equal(ids.age(id, { ...FROM, port: 6882 }, now), 0, 'a router may choose another port')
     assert.equal(ids.age(id, { ...FROM, ip: '192.0.2.8' }, now), undefined)
@@ -84,7 +88,10 @@ test('udp tracker: the key is read from the options of BEP 41, however they are 
     stateOf: (key: string) => (key === 'KEY' ? 'valid' : 'unknown')
   } as const
   const ids = new ConnectionIds(() => ['secret'])
-  const tracker = new UdpTracker(coreOver(recorded().swarms, { rules, rates: { address: 1_000 } }), ids)
+  const tracker = new UdpTracker(
+    coreOver(recorded().swarms, { rules, rates: { address: 1_000 } }),
+    ids
+  )
   const ask = async (options: Uint8Array) =>
     answerOf(tracker, Buffer.concat([announcement(ids.make(FROM, 0)), options]), 0)
   const url = (text: string) => `\x02${String.fromCharCode(text.length)}${text}`
@@ -109,7 +116,10 @@ test('web messages: any JSON is a request, or is refused with a reason', async (
     fc.constant({ sdp: 'v=0' })
   )
   const id = fc.oneof(field, { arbitrary: fc.constant('h'.repeat(20)), weight: 5 })
-  const offers = fc.oneof(field, fc.array(fc.oneof(field, fc.record({ offer: field, offer_id: field }))))
+  const offers = fc.oneof(
+    field,
+    fc.array(fc.oneof(field, fc.record({ offer: field, offer_id: field })))
+  )
   const fields = {
     info_hash: id,
     peer_id: id,
@@ -156,7 +166,11 @@ test('lists: a line is an info-hash with a comment, or a magnet link; any other 
   ])
     assert.equal(parse('# a comment', '', line), hex, line)
   for (const line of [hex.slice(1), `${hex}0`, `x${hex}`, 'magnet:?dn=a', '<html>'])
-    assert.throws(() => parse(hex, '', line), { code: 'REQUEST_INVALID', message: /^line 3 / }, line)
+    assert.throws(
+      () => parse(hex, '', line),
+      { code: 'REQUEST_INVALID', message: /^line 3 / },
+      line
+    )
   assert.throws(() => parse(`${hex} ${'x'.repeat(1024 * 1024)}`), /line 1 is longer than 1 MiB/)
   const skipping = new HashList({ skipsInvalid: true })
   await fc.assert(
@@ -173,7 +187,11 @@ test('udp tracker: no bytes make it fail, and no answer without a connection id 
     const packet = randomBytes(round % 130)
     if (round % 3 === 0 && packet.length >= 12) packet.writeUInt32BE(round % 5, 8)
     if (round % 7 === 0 && packet.length >= 8) packet.set(protocol)
-    tracker.receive(packet, { ...FROM, send: (answer) => assert.ok(answer.length <= packet.length) }, round)
+    tracker.receive(
+      packet,
+      { ...FROM, send: (answer) => assert.ok(answer.length <= packet.length) },
+      round
+    )
   }
 })
 
@@ -257,13 +275,19 @@ test('tracker core: enforces the rules for private addresses and the rate limits
   await coreOver(swarms).announce(local, { infoHash: HASH })
   assert.equal(announced.length, 1)
   for (let count = 0; count < 10_000; count++) await abroad.announce(FROM, { infoHash: HASH })
-  await assert.rejects(abroad.announce(FROM, { infoHash: HASH }), /too many requests from your address/)
+  await assert.rejects(
+    abroad.announce(FROM, { infoHash: HASH }),
+    /too many requests from your address/
+  )
   await abroad.announce({ ...FROM, ip: '192.0.2.8' }, { infoHash: HASH })
   now = 1_000
   await abroad.announce(FROM, { infoHash: HASH })
   const strict = coreOver(swarms, { rates: { address: 2 } })
   for (let count = 0; count < 20; count++) await strict.announce(FROM, { infoHash: HASH })
-  await assert.rejects(strict.announce(FROM, { infoHash: HASH }), /too many requests from your address/)
+  await assert.rejects(
+    strict.announce(FROM, { infoHash: HASH }),
+    /too many requests from your address/
+  )
 })
 
 test('private peers: are accepted at a private address, and at a wildcard address from networks of this machine', () => {

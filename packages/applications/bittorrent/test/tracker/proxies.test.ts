@@ -40,7 +40,11 @@ test('proxies: the client is the right-most address that is not a listed proxy',
     ['10.0.0.1', '[2001:db8::1]:4711', '2001:db8::1'],
     ['10.0.0.1', '192.0.2.1:4711', '192.0.2.1'],
     ['10.0.0.1', '::ffff:192.0.2.1', '192.0.2.1'],
-    ['10.0.0.1', { forwarded: 'For="[2001:db8::1]:4711";proto=https, for=10.0.0.2' }, '2001:db8::1'],
+    [
+      '10.0.0.1',
+      { forwarded: 'For="[2001:db8::1]:4711";proto=https, for=10.0.0.2' },
+      '2001:db8::1'
+    ],
     ['10.0.0.1', { 'cf-connecting-ip': '192.0.2.1', via: '1.1 cdn' }, '192.0.2.1'],
     ['10.0.0.1', { 'x-real-ip': '192.0.2.1', 'true-client-ip': '192.0.2.66' }, '192.0.2.1']
   ] as const
@@ -82,7 +86,12 @@ test('proxies: a public address that forwards for another is served behind a lis
 })
 
 test('proxies: a request from a listed one that names no client is refused', () => {
-  for (const odd of ['unknown', '192.0.2.1, _hidden', '192.0.2.1/8', { 'x-forwarded-proto': 'https' }]) {
+  for (const odd of [
+    'unknown',
+    '192.0.2.1, _hidden',
+    '192.0.2.1/8',
+    { 'x-forwarded-proto': 'https' }
+  ]) {
     const { proxies, warnings } = watched()
     assert.throws(() => proxies.clientOf(from('127.0.0.1', odd)), /X-Forwarded-For/)
     assert.match(warnings.current[0]!.message, /127\.0\.0\.1, because they name no client/)
@@ -106,7 +115,8 @@ test('proxies: a crowd is suspect only at a private or listed address', () => {
 
 test('proxies: a stranger neither floods the log nor leaves a lasting warning', () => {
   const { proxies, warnings, lines, clock } = watched()
-  const pose = (at = 1) => assert.throws(() => proxies.clientOf(from(`192.0.2.${at}`, '203.0.113.1')))
+  const pose = (at = 1) =>
+    assert.throws(() => proxies.clientOf(from(`192.0.2.${at}`, '203.0.113.1')))
   for (let at = 1; at < 250; at++) {
     pose(at)
     clock.now += 1_000

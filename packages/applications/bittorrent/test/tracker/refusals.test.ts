@@ -120,7 +120,9 @@ test('a refused client returns sooner than the interval says, unless a tracker o
     refused('no', 7_200)
   ]
   const secondsAt = (interval: number) => {
-    const core = coreOver(recorded().swarms, { rules: { ...OPEN, settings: { ...OPEN.settings, interval } } })
+    const core = coreOver(recorded().swarms, {
+      rules: { ...OPEN, settings: { ...OPEN.settings, interval } }
+    })
     return errors.map((error) => core.retrySecondsOf(error))
   }
   assert.deepEqual(
@@ -137,7 +139,11 @@ function offering(interval: number | undefined, failure?: Error, timing?: 'cheap
   const stored: unknown[] = []
   const swarms = {
     timing,
-    announce: async (_hash: unknown, _peer: unknown, what: { event: string; lifetimeMs: number }) => {
+    announce: async (
+      _hash: unknown,
+      _peer: unknown,
+      what: { event: string; lifetimeMs: number }
+    ) => {
       stored.push([what.event, what.lifetimeMs / 1_000])
       if (failure) throw failure
     },
@@ -164,7 +170,10 @@ test('a peer lives for one and a half intervals, and an outage shortens any inte
     const { core, announce } = offering(interval, outage)
     assert.equal((await announce('started')).interval, seconds)
     await assert.rejects(announce('completed'), outage)
-    assert.deepEqual([core.counts.all().trackerFailures, core.counts.all().trackerAnnouncements], [1, 0])
+    assert.deepEqual(
+      [core.counts.all().trackerFailures, core.counts.all().trackerAnnouncements],
+      [1, 0]
+    )
     assert.throws(() => core.announceInRound(CLIENT, { infoHash: hash(1) }), { code: 'SWARM_BUSY' })
   }
   await assert.rejects(offering(5, new BittorrentError('SWARM_REFUSED', '')).announce('started'), {
@@ -214,7 +223,14 @@ test('a client’s time is the shortest of up to three, and is kept for a while'
   assert.deepEqual(await timeOf(1, undefined, false), [undefined, 0])
   assert.deepEqual(await timeOf(0, 90, true), [90, 0])
   assert.deepEqual(
-    await timeOf(1, undefined, true, ['connect', 90], ['error', 30, 'ECONNREFUSED'], ['connect', 50]),
+    await timeOf(
+      1,
+      undefined,
+      true,
+      ['connect', 90],
+      ['error', 30, 'ECONNREFUSED'],
+      ['connect', 50]
+    ),
     [30, 3]
   )
   assert.deepEqual(await timeOf(2, 90, true, ['connect', TIMING.shortMs]), [TIMING.shortMs, 1])
@@ -245,7 +261,9 @@ test('a client’s time is the shortest of up to three, and is kept for a while'
   )
   for (const first of [1_000, 2_000]) {
     world.probes = 0
-    await Promise.all(range(TIMING.probes + 9, first).map((port) => times.of(atPort(port), undefined, true)))
+    await Promise.all(
+      range(TIMING.probes + 9, first).map((port) => times.of(atPort(port), undefined, true))
+    )
     assert.deepEqual([world.probes, world.open], [TIMING.probes, 0])
   }
 })

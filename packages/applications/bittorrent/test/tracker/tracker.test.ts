@@ -30,7 +30,8 @@ async function tracked(
     t.after(() => network.close())
     swarms = new SwarmKeeper(network.nodes[0]!, { code, now: () => network.time })
   }
-  const store = swarms === undefined ? new MemoryNetwork(t).gateway('a').table : new ObjectSwarms(swarms)
+  const store =
+    swarms === undefined ? new MemoryNetwork(t).gateway('a').table : new ObjectSwarms(swarms)
   const tracker = await startTracker({ swarms: store, listen })
   t.after(() => tracker.stop())
   return tracker.address
@@ -38,7 +39,8 @@ async function tracked(
 
 test('trackers: a peer announced by HTTP is found by UDP, and vice versa', async (t) => {
   const at = await tracked(t)
-  const first = (await httpGet(at, announcePath(HASH, 7001, '&left=0&event=started&compact=1'))).answer
+  const first = (await httpGet(at, announcePath(HASH, 7001, '&left=0&event=started&compact=1')))
+    .answer
   assert.equal(first.get('interval'), 1800)
   assert.equal(first.get('complete'), 1)
   assert.equal(first.get('incomplete'), 0)
@@ -54,7 +56,11 @@ test('trackers: a peer announced by HTTP is found by UDP, and vice versa', async
 
   const second = (await httpGet(at, announcePath(HASH, 7003, '&left=9'))).answer
   const peers = Buffer.from(second.get('peers') as Uint8Array)
-  assert.deepEqual([peers.readUInt16BE(4), peers.readUInt16BE(10)], [7001, 7002], 'a seed comes first')
+  assert.deepEqual(
+    [peers.readUInt16BE(4), peers.readUInt16BE(10)],
+    [7001, 7002],
+    'a seed comes first'
+  )
   const list = (await httpGet(at, announcePath(HASH, 7003, '&left=9&compact=0&numwant=1'))).answer
   const [peer] = list.get('peers') as ReadonlyMap<string, unknown>[]
   assert.equal(peer!.get('port'), 7001)
@@ -68,7 +74,8 @@ test('trackers: both scrapes count each completed and stopped client once', asyn
   const id = await client.connect()
   await client.announce(id, HASH, 7001, { event: 2, left: 5 })
   await client.announce(id, HASH, 7002, { event: 2, left: 5 })
-  for (let times = 0; times < 3; times++) await client.announce(id, HASH, 7001, { event: 1, left: 0 })
+  for (let times = 0; times < 3; times++)
+    await client.announce(id, HASH, 7001, { event: 1, left: 0 })
   await httpGet(at, announcePath(HASH, 7001, '&left=0&event=completed'))
   await client.announce(id, HASH, 7002, { event: 3, left: 5 })
   await network.advance('2s')
@@ -119,7 +126,10 @@ test('trackers: an invalid HTTP request is refused with a reason', async (t) => 
     [`${good}&left=1e9`, /left is not a number/],
     [good.replace(/&peer_id=[^&]*/, ''), /peer_id is not 20 bytes/],
     ['/scrape', /info_hash is missing/],
-    [`/scrape?${Array.from({ length: 75 }, () => `info_hash=${percent(HASH)}`).join('&')}`, /at most 74/]
+    [
+      `/scrape?${Array.from({ length: 75 }, () => `info_hash=${percent(HASH)}`).join('&')}`,
+      /at most 74/
+    ]
   ]
   for (const [path, reason] of odd) {
     const { status, answer } = await httpGet(at, path)
@@ -199,7 +209,9 @@ test('trackers: with objects, peers are a list only if the ids of all of them ar
   // Another gateway does not know it.
   const other = await tracked(t, '127.0.0.1:0', undefined, network)
   const elsewhere = async (more = '') =>
-    (await httpGet(other, announcePath(HASH, 7003, `&left=9&compact=0&numwant=1${more}`))).answer.get('peers')
+    (
+      await httpGet(other, announcePath(HASH, 7003, `&left=9&compact=0&numwant=1${more}`))
+    ).answer.get('peers')
   assert.deepEqual(await elsewhere(), Buffer.from([127, 0, 0, 1, 7001 >> 8, 7001 & 255]))
   const short = (await elsewhere('&no_peer_id=1')) as ReadonlyMap<string, unknown>[]
   assert.deepEqual(
@@ -281,7 +293,10 @@ test('trackers: a client behind a trusted proxy has its own address', async (t) 
   }
   assert.deepEqual((await ask('203.0.113.9')).get('external ip'), Buffer.from([203, 0, 113, 9]))
   await ask('198.51.100.1, 2001:DB8::7, 10.9.9.9')
-  assert.match(textOf(await ask('198.51.100.1, FD00::7'), 'failure reason'), /fd00::7.*--tracker-proxy/)
+  assert.match(
+    textOf(await ask('198.51.100.1, FD00::7'), 'failure reason'),
+    /fd00::7.*--tracker-proxy/
+  )
   await ask('203.0.113.10', 'x-real-ip')
   assert.match(textOf(await ask('203.0.113.9, unknown'), 'failure reason'), /proxy/)
   assert.deepEqual(
@@ -301,25 +316,31 @@ test('trackers: a client that sends no Host, and closes its side after the reque
 
 test('trackers: bytes that are not HTTP end only their connection', async (t) => {
   const at = await tracked(t)
-  const socket = connect(Number(at.split(':')[1]), '127.0.0.1', () => socket.end(Buffer.alloc(200, 7)))
+  const socket = connect(Number(at.split(':')[1]), '127.0.0.1', () =>
+    socket.end(Buffer.alloc(200, 7))
+  )
   socket.resume()
   await new Promise((resolve) => socket.on('close', resolve))
   assert.equal((await httpGet(at, announcePath(HASH, 7001))).status, 200)
 })
 
-test('trackers: a connection id works only for the address that asked for it', manyAddresses, async (t) => {
-  const at = await tracked(t)
-  await using client = new UdpClient(at)
-  await using other = new UdpClient(at, '127.0.0.2')
-  const id = await client.connect()
-  const stolen = await other.announce(id, HASH, 7001)
-  assert.equal(stolen.action, 3)
-  assert.equal(stolen.rest.toString(), 'bad connection id')
-  const guessed = await client.ask(Buffer.alloc(8, 1), 2, HASH)
-  assert.equal(guessed.action, 3)
-  assert.ok(guessed.rest.length + 8 <= guessed.sent, 'no longer than what was asked')
-  assert.equal((await client.announce(id, HASH, 7001)).action, 1)
-})
+test(
+  'trackers: a connection id works only for the address that asked for it',
+  manyAddresses,
+  async (t) => {
+    const at = await tracked(t)
+    await using client = new UdpClient(at)
+    await using other = new UdpClient(at, '127.0.0.2')
+    const id = await client.connect()
+    const stolen = await other.announce(id, HASH, 7001)
+    assert.equal(stolen.action, 3)
+    assert.equal(stolen.rest.toString(), 'bad connection id')
+    const guessed = await client.ask(Buffer.alloc(8, 1), 2, HASH)
+    assert.equal(guessed.action, 3)
+    assert.ok(guessed.rest.length + 8 <= guessed.sent, 'no longer than what was asked')
+    assert.equal((await client.announce(id, HASH, 7001)).action, 1)
+  }
+)
 
 test('trackers: a failure of the network is answered with a reason for clients', async (t) => {
   const failing = (error: unknown): CountedSwarms => ({

@@ -26,7 +26,12 @@ function tuneMemory(): void {
 
 export const application = defineApplication(
   'archive',
-  { ownerStorageBytes: STORAGE, storageBytes: STORAGE, ownerCpuMs: CPU_MS, objectCpuMs: CPU_MS / 2 },
+  {
+    ownerStorageBytes: STORAGE,
+    storageBytes: STORAGE,
+    ownerCpuMs: CPU_MS,
+    objectCpuMs: CPU_MS / 2
+  },
   (node, server, _stopping, given) => {
     setTimeout(tuneMemory, TUNE_MS).unref()
     const archive = new Archive(node)
@@ -36,7 +41,10 @@ export const application = defineApplication(
       inOrder(async (request, response) => {
         const reasons = await notReadyReasons(node)
         if (reasons.length > 0) sendError(response, new HttpError(503, reasons.join('; ')))
-        else await rest.answer(request, response).catch((error) => sendError(response, error, STATUSES))
+        else
+          await rest
+            .answer(request, response)
+            .catch((error) => sendError(response, error, STATUSES))
       })
     )
     server.on('checkContinue', (...asked) => server.emit('request', ...asked))

@@ -45,14 +45,18 @@ export class Archive {
       }
       return { upload: uploadOf(await Promise.all(writes)), hash: hash.digest('hex') }
     } catch (error) {
-      await this.discard(uploadOf(await Promise.all(writes.map((written) => written.catch(() => 0)))))
+      await this.discard(
+        uploadOf(await Promise.all(writes.map((written) => written.catch(() => 0))))
+      )
       throw error
     }
   }
 
   /** Deletes the pieces of files. */
   async discard(...uploads: readonly string[]): Promise<void> {
-    const keys = uploads.flatMap((upload) => piecesOf(0, sizeOf(upload)).flatMap((at) => keysOf(upload, at)))
+    const keys = uploads.flatMap((upload) =>
+      piecesOf(0, sizeOf(upload)).flatMap((at) => keysOf(upload, at))
+    )
     await each(keys, (key) => this.#ask(() => this.#node.delete(key)))
   }
 
@@ -62,7 +66,8 @@ export class Archive {
       let misses = 0
       return this.#ask(async () => {
         const piece = await this.#find(upload, at)
-        if (piece !== undefined) return piece.subarray(Math.max(start - at * PIECE, 0), end - at * PIECE)
+        if (piece !== undefined)
+          return piece.subarray(Math.max(start - at * PIECE, 0), end - at * PIECE)
         const message = `piece ${at} of ${upload} cannot be found`
         // Nodes that have just replaced others may not have their copies yet.
         throw ++misses < LOOKUPS ? new HalleyError('NO_REPLICA', message) : new Error(message)
@@ -86,14 +91,20 @@ export class Archive {
   }
 
   /** @returns how many keys were tried in vain, because their nodes had no room for the piece */
-  async #writePiece(id: string, at: number, value: Uint8Array, lifetime: SetOptions): Promise<number> {
+  async #writePiece(
+    id: string,
+    at: number,
+    value: Uint8Array,
+    lifetime: SetOptions
+  ): Promise<number> {
     for (let other = 0; ; other++) {
       const key = keyOf(id, at, other)
       try {
         await this.#ask(() => this.#node.set(key, value, lifetime).catch(asExceeded))
         return other
       } catch (error) {
-        if (other === ALTERNATIVE_KEYS || (error as HalleyError).code !== 'STORAGE_EXCEEDED') throw error
+        if (other === ALTERNATIVE_KEYS || (error as HalleyError).code !== 'STORAGE_EXCEEDED')
+          throw error
       }
     }
   }
@@ -101,7 +112,8 @@ export class Archive {
   /** Runs a request for a piece within the concurrency limit, with retries. */
   #ask<T>(act: () => Promise<T>): Promise<T> {
     return retried(async () => {
-      while (this.#inFlight >= this.#limit) await new Promise<void>((resolve) => this.#waiting.push(resolve))
+      while (this.#inFlight >= this.#limit)
+        await new Promise<void>((resolve) => this.#waiting.push(resolve))
       this.#inFlight++
       try {
         const result = await act()
@@ -151,7 +163,9 @@ function keyOf(id: string, at: number, other: number): string {
   return `archive/piece/${id}/${at}${other === 0 ? '' : `/${other}`}`
 }
 
-async function* inPieces(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+async function* inPieces(
+  chunks: AsyncIterable<Uint8Array>
+): AsyncGenerator<Uint8Array, void, void> {
   let [parts, length] = [[] as Uint8Array[], 0]
   for await (const chunk of chunks) {
     parts.push(chunk)

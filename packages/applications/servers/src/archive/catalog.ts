@@ -3,7 +3,12 @@
 import type { HalleyError } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
 import { type ClassNode, Instances, oncePerKey } from '../common/front-end.ts'
-import { type FolderNode, findInFolder, moveFolders, releaseFolder } from '../old-data/archive-folders.ts'
+import {
+  type FolderNode,
+  findInFolder,
+  moveFolders,
+  releaseFolder
+} from '../old-data/archive-folders.ts'
 import type { Archive } from './archive.ts'
 import type Repository from './repository.ts'
 import type SharedFile from './shared-file.ts'

@@ -30,7 +30,8 @@ export default class Repository {
   }
 
   add(secret: string, name: string, upload: string) {
-    if (this.find(secret, name) !== undefined) throw new Refusal('FILE_EXISTS', 'the file is there already')
+    if (this.find(secret, name) !== undefined)
+      throw new Refusal('FILE_EXISTS', 'the file is there already')
     files.put(name, upload)
   }
 
@@ -62,6 +63,7 @@ export default class Repository {
 
   #check(secret: string) {
     if (this.owner === '') throw new Refusal('NOT_FOUND', 'there is no such repository')
-    if (this.owner !== comet.hash(secret)) throw new Refusal('NOT_OWNER', 'this belongs to somebody else')
+    if (this.owner !== comet.hash(secret))
+      throw new Refusal('NOT_OWNER', 'this belongs to somebody else')
   }
 }

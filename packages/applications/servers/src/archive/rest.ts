@@ -17,7 +17,9 @@ import type { Catalog, OpenRepository } from './catalog.ts'
 
 const HASH = '[0-9a-f]{64}'
 /** `/REPOSITORY/`, which may be followed by `config`, `TYPE/` or `TYPE/HASH`. The groups are the repository, `config`, the type and the hash. */
-const REPOSITORY = new RegExp(`^/((?:[^/]+/)*?)(?:(config)|(data|index|keys|locks|snapshots)/(${HASH})?)?$`)
+const REPOSITORY = new RegExp(
+  `^/((?:[^/]+/)*?)(?:(config)|(data|index|keys|locks|snapshots)/(${HASH})?)?$`
+)
 const DIRECTORY = /^\/((?:[^/]+\/)*)$/
 const FILE = new RegExp(`^/(${HASH})$`)
 const V2 = 'application/vnd.x.restic.rest.v2'
@@ -40,7 +42,8 @@ export const STATUSES = {
 /** For each Authorization header, the secret that proves ownership of what was created with it. The slow hash hinders guessing. */
 const secrets = new LRUCache<string, Promise<Buffer>>({
   max: 1_000,
-  memoMethod: (header) => promisify<string, string, number, Buffer>(scrypt)(header, 'halley archive', 32)
+  memoMethod: (header) =>
+    promisify<string, string, number, Buffer>(scrypt)(header, 'halley archive', 32)
 })
 
 export class Rest {
@@ -62,7 +65,8 @@ export class Rest {
     const [path = '', query] = (request.url ?? '').split('?')
     if (path.length > PATH_BYTES) throw new HttpError(414, 'the path is too long')
     // A part of a file would become a file of its own.
-    if (headers['content-range'] !== undefined) throw new HttpError(400, 'a file has to be sent as a whole')
+    if (headers['content-range'] !== undefined)
+      throw new HttpError(400, 'a file has to be sent as a whole')
     if (headers.origin !== undefined && !headers.origin.endsWith(`://${hostOf(request)}`))
       throw new HttpError(403, 'a web page from elsewhere sent this request')
     const isRead = method === 'GET' || method === 'HEAD'
@@ -75,7 +79,8 @@ export class Rest {
     const guarded = method === 'PUT' || hash !== undefined ? '' : decode(path.slice(1))
     this.#access.check(headers, isRead ? 'read' : 'write', guarded)
     const authorization = this.#access.ownerOf(headers)
-    const secret = authorization === undefined ? '' : (await secrets.memo(authorization)).toString('hex')
+    const secret =
+      authorization === undefined ? '' : (await secrets.memo(authorization)).toString('hex')
     if (method === 'PUT') return this.#store(response, secret, path)
     // A repository may have the name of a type, such as `data`. Types are only listed, never created or deleted.
     const isWhole = method !== 'GET' && path.endsWith('/')
@@ -87,7 +92,9 @@ export class Rest {
     if (repository === undefined) throw new HttpError(404, 'there is nothing of this name')
     const opened = await this.#catalog.open(repository, secret)
     if (type !== undefined)
-      return name === undefined ? list(response, opened, type) : this.#part(response, opened, type, name)
+      return name === undefined
+        ? list(response, opened, type)
+        : this.#part(response, opened, type, name)
     allow(response, 'POST', 'DELETE')
     if (method === 'POST' && query !== 'create=true')
       throw new HttpError(400, 'a repository is made with ?create=true')
@@ -101,7 +108,9 @@ export class Rest {
     const { hash, upload } = await this.#write(response, LARGEST, wanted)
     const isNew = await this.#catalog.keep(hash, secret, upload)
     const url = `${originOf(response.req)}/${hash}`
-    response.writeHead(isNew ? 201 : 200, { location: url, 'content-type': 'text/plain' }).end(`${url}\n`)
+    response
+      .writeHead(isNew ? 201 : 200, { location: url, 'content-type': 'text/plain' })
+      .end(`${url}\n`)
   }
 
   /** `/HASH`: everybody who knows the hash may read the file. */
@@ -168,10 +177,15 @@ export class Rest {
   }
 
   /** Sends the file, or the range of it that was asked for. */
-  async #send(response: ServerResponse, upload: string | null | undefined, etag?: string): Promise<void> {
+  async #send(
+    response: ServerResponse,
+    upload: string | null | undefined,
+    etag?: string
+  ): Promise<void> {
     if (!upload) throw new HttpError(404, 'there is no such file')
     const { method, headers } = response.req
-    const cached = etag === undefined ? {} : { etag, 'cache-control': 'public, max-age=31536000, immutable' }
+    const cached =
+      etag === undefined ? {} : { etag, 'cache-control': 'public, max-age=31536000, immutable' }
     const known = headers['if-none-match'] ?? ''
     if (etag !== undefined && (known === '*' || known.includes(etag)))
       return void response.writeHead(304, cached).end()
@@ -182,7 +196,9 @@ export class Rest {
     const { start, end } = range ?? { start: 0, end: size }
     const body = method === 'HEAD' ? [] : await this.#archive.read(upload, start, end)
     if (range !== undefined) response.setHeader('content-range', range.text)
-    response.setHeader('content-type', 'application/octet-stream').setHeader('accept-ranges', 'bytes')
+    response
+      .setHeader('content-type', 'application/octet-stream')
+      .setHeader('accept-ranges', 'bytes')
     response.writeHead(range ? 206 : 200, { ...cached, 'content-length': end - start })
     await pipeline(body, response).catch((error) => {
       // The client only sees the connection end. A premature close is its own doing.
@@ -206,7 +222,11 @@ async function hashOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
 }
 
 /** `GET /REPOSITORY/TYPE/` */
-async function list(response: ServerResponse, repository: OpenRepository, type: string): Promise<void> {
+async function list(
+  response: ServerResponse,
+  repository: OpenRepository,
+  type: string
+): Promise<void> {
   const isV2 = response.req.headers.accept === V2
   const listed: unknown[] = []
   for await (const { name, upload } of repository.list(`${type}/`))

@@ -19,7 +19,8 @@ export default class SharedFile {
   release(secret: string, hadFolder: boolean) {
     if (!comet.rows.get(comet.hash(secret)) && hadFolder) return []
     if (this.upload === undefined) throw new Refusal('NOT_FOUND', 'there is no such file')
-    if (!comet.rows.get(comet.hash(secret))) throw new Refusal('NOT_OWNER', 'this belongs to somebody else')
+    if (!comet.rows.get(comet.hash(secret)))
+      throw new Refusal('NOT_OWNER', 'this belongs to somebody else')
     comet.rows.delete(comet.hash(secret))
     if (comet.rows.count() > 0) return []
     comet.deleteSelf()

@@ -32,12 +32,17 @@ export class Access {
 
   /** Replaces the list. @throws Error that names the wrong line, without quoting it */
   load(bytes: Uint8Array): void {
-    const [users, everybody, first] = [new Map<string, User>(), [] as Grant[], new Map<string, string>()]
+    const [users, everybody, first] = [
+      new Map<string, User>(),
+      [] as Grant[],
+      new Map<string, string>()
+    ]
     const lines = textOf(bytes).split(/\r\n?|\n/)
     for (const [at, line] of lines.entries()) {
       if (/^\s*(#|$)/.test(line)) continue
       const [, right, prefix = '', name, password = ''] = LINE.exec(line.trim()) ?? []
-      if (right === undefined) throw new Error(`line ${at + 1} is not like "write NAME:PASSWORD" or "read *"`)
+      if (right === undefined)
+        throw new Error(`line ${at + 1} is not like "write NAME:PASSWORD" or "read *"`)
       if (right.toLowerCase() === 'first') {
         if (name === undefined || prefix !== '' || first.has(name))
           throw new Error(`line ${at + 1} is not like "first NAME:PASSWORD", once for a user`)
@@ -45,8 +50,11 @@ export class Access {
         continue
       }
       const user =
-        name === undefined ? { password, grants: everybody } : (users.get(name) ?? { password, grants: [] })
-      if (user.password !== password) throw new Error(`line ${at + 1} gives ${name} a second password`)
+        name === undefined
+          ? { password, grants: everybody }
+          : (users.get(name) ?? { password, grants: [] })
+      if (user.password !== password)
+        throw new Error(`line ${at + 1} gives ${name} a second password`)
       user.grants.push({ right: right.toLowerCase() as Right, prefix })
       if (name !== undefined) users.set(name, user)
     }

@@ -4,7 +4,13 @@
 // A client that lies about the protocol or the host only spoils its own links, as it can with `Host`. So unless the operator has listed
 // proxies, or the connection itself has TLS, these two are taken from anybody.
 import type { IncomingMessage } from 'node:http'
-import { clientBehind, forwardedParameters, hopsOf, type IsProxy, listedProxies } from '@halley/network/ip'
+import {
+  clientBehind,
+  forwardedParameters,
+  hopsOf,
+  type IsProxy,
+  listedProxies
+} from '@halley/network/ip'
 
 /** A request to a server that has a list of proxies. */
 export type Proxied = IncomingMessage & { readonly proxies?: IsProxy | undefined }
@@ -43,7 +49,8 @@ export function forwardedFor(request: Proxied): string {
 /** The protocol that the client has used. */
 export function protocolOf(request: Proxied): 'http' | 'https' {
   const said = saidBy(request, 'proto')
-  const isSecure = said === undefined ? 'encrypted' in request.socket : /^(?:https|wss)$/i.test(said)
+  const isSecure =
+    said === undefined ? 'encrypted' in request.socket : /^(?:https|wss)$/i.test(said)
   return isSecure ? 'https' : 'http'
 }
 

@@ -49,7 +49,10 @@ export function update<T>(
 }
 
 /** The value of a key, retrying transient errors. */
-export async function valueAt<T>(node: Pick<HalleyNode, 'get'>, key: string): Promise<T | undefined> {
+export async function valueAt<T>(
+  node: Pick<HalleyNode, 'get'>,
+  key: string
+): Promise<T | undefined> {
   return (await retried(() => node.get<T>(key))).value
 }
 
@@ -89,7 +92,9 @@ export class Instances<T> {
   /** Watches a method without arguments, until the signal is aborted. */
   async *watch<Result>(id: string, method: keyof T & string, signal: AbortSignal) {
     await this.#deployed()
-    yield* this.#node.classes.watch(this.#name, id, method, [], { signal }) as AsyncGenerator<Watched<Result>>
+    yield* this.#node.classes.watch(this.#name, id, method, [], { signal }) as AsyncGenerator<
+      Watched<Result>
+    >
   }
 }
 
@@ -103,7 +108,8 @@ async function deployOrShare({ classes }: ClassNode, name: string, code: string)
   } catch (error) {
     const { code: reason, details } = error as HalleyError
     if (reason !== 'NOT_OWNER') throw error
-    const { versions = [], stable = 0 } = (await classes.list()).find((one) => one.name === name) ?? {}
+    const { versions = [], stable = 0 } =
+      (await classes.list()).find((one) => one.name === name) ?? {}
     const serving = versions.filter(({ version }) => version >= stable)
     if (serving.length > 0 && serving.every((one) => one.hash === hash('sha256', code))) return
     const creator = details.creator ?? details.owner ?? 'an unknown node'

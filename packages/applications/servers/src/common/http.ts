@@ -77,9 +77,13 @@ export function sendError(
   if (response.headersSent || socket.destroyed) return void response.destroy()
   const known = error instanceof HttpError ? error.status : statuses[(error as HalleyError).code]
   // The query may hold a secret.
-  if (known === undefined || known === 507) console.error(`${method} ${url?.split('?')[0]}: ${error.message}`)
+  if (known === undefined || known === 507)
+    console.error(`${method} ${url?.split('?')[0]}: ${error.message}`)
   const status = known ?? 503
-  response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8', ...headersFor(status, error) })
+  response.writeHead(status, {
+    'content-type': 'text/plain; charset=utf-8',
+    ...headersFor(status, error)
+  })
   response.end(`${(error as HalleyError).details?.thrownMessage ?? error.message}\n`)
 }
 
@@ -100,7 +104,10 @@ export function loginOf(authorization = ''): [user: string, password: string] {
 }
 
 /** The chunks of a request's body. @throws HttpError 413, at once if the request announces too many bytes */
-export function bodyOf(request: IncomingMessage, largest: number): AsyncGenerator<Buffer, void, void> {
+export function bodyOf(
+  request: IncomingMessage,
+  largest: number
+): AsyncGenerator<Buffer, void, void> {
   const message = `the body has more than ${largest} bytes`
   if (Number(request.headers['content-length'] ?? 0) > largest) throw new HttpError(413, message)
   return (async function* () {

@@ -115,8 +115,14 @@ export async function listen(
       follow([tls.cert, tls.key], () =>
         secure?.setSecureContext({ cert: readWholeSync(tls.cert), key: readWholeSync(tls.key) })
       )
-    const attached = application.attach(node, server, stopping.signal, { ...given, access } as Given<Options>)
-    await Promise.all([once(server.setTimeout(SILENCE_MS).listen(port, host), 'listening'), attached])
+    const attached = application.attach(node, server, stopping.signal, {
+      ...given,
+      access
+    } as Given<Options>)
+    await Promise.all([
+      once(server.setTimeout(SILENCE_MS).listen(port, host), 'listening'),
+      attached
+    ])
   } catch (error) {
     await stop()
     throw error

@@ -19,7 +19,12 @@ const SHARDS = [
 ]
 
 /** Moves a repository into rows. Any number of machines may do this at once, and any may stop halfway: the root folder stays until the rows are complete. */
-export async function moveFolders(node: FolderNode, path: string, secret: string, to: Remote<Repository>) {
+export async function moveFolders(
+  node: FolderNode,
+  path: string,
+  secret: string,
+  to: Remote<Repository>
+) {
   const rootKey = `archive/config//${path}`
   const root = await valueAt<Folder>(node, rootKey)
   if (root === undefined) return
@@ -32,7 +37,9 @@ export async function moveFolders(node: FolderNode, path: string, secret: string
     return [key]
   })
   await to.adopt(secret, '', root.files, true)
-  await each([rootKey, ...keys.flat()], (key) => retried(() => node.delete(key, { payload: secret })))
+  await each([rootKey, ...keys.flat()], (key) =>
+    retried(() => node.delete(key, { payload: secret }))
+  )
 }
 
 export async function findInFolder(node: FolderNode, hash: string): Promise<string | undefined> {
@@ -40,7 +47,11 @@ export async function findInFolder(node: FolderNode, hash: string): Promise<stri
 }
 
 /** Deletes the folder of a file if it is this owner's. Returns the uploads that are no longer needed. */
-export async function releaseFolder(node: FolderNode, hash: string, secret: string): Promise<string[]> {
+export async function releaseFolder(
+  node: FolderNode,
+  hash: string,
+  secret: string
+): Promise<string[]> {
   const key = `archive/file/${hash}`
   const folder = await valueAt<Folder>(node, key)
   if (folder === undefined || !isOwner(folder, secret)) return []

@@ -92,7 +92,11 @@ export class Datagrams {
 
 /** A socket from which to send to a program. Its buffer takes the answers that arrive while the process is busy. */
 function socketFor(address: string, signal: AbortSignal): Socket {
-  const socket = createSocket({ type: isIPv6(address) ? 'udp6' : 'udp4', recvBufferSize: 4_000_000, signal })
+  const socket = createSocket({
+    type: isIPv6(address) ? 'udp6' : 'udp4',
+    recvBufferSize: 4_000_000,
+    signal
+  })
   // Without this, an error of one datagram would end the program.
   return socket.on('error', () => {})
 }

@@ -142,7 +142,10 @@ export class Link {
   /** Registers at the relay that made this offer, or renews the registration. Without an offer, the registration lapses. */
   register(offer: Offer | undefined): void {
     if (offer?.id !== this.#relay?.offer.id)
-      this.#relay = offer && { offer, registration: new Link(this.#links, () => {}, offer.key, this.#id) }
+      this.#relay = offer && {
+        offer,
+        registration: new Link(this.#links, () => {}, offer.key, this.#id)
+      }
     this.#relay?.registration.greet(this.#relay.offer)
   }
 
@@ -206,8 +209,10 @@ export class Link {
     // A replayed greeting must not redirect a path to another address.
     if (count <= (this.#paths.get(id)?.count ?? 0)) return
     const { address, port } = from
-    if (text[0] !== HELLO) this.#paths.set(id, { address, port, until: performance.now() + ALIVE_MS, count })
-    if (text[0] !== THANKS) this.#send(text[0] === HELLO ? WELCOME : THANKS, id, from, [TAKES_PARTS])
+    if (text[0] !== HELLO)
+      this.#paths.set(id, { address, port, until: performance.now() + ALIVE_MS, count })
+    if (text[0] !== THANKS)
+      this.#send(text[0] === HELLO ? WELCOME : THANKS, id, from, [TAKES_PARTS])
   }
 
   close(): void {
@@ -220,7 +225,9 @@ export class Link {
     head.write(id, 0, ID, 'hex')
     head.write(this.#id, ID, 'hex')
     head.writeUIntBE(++counter, 2 * ID, ID)
-    const cipher = createCipheriv('aes-256-gcm', this.#key, head.subarray(ID)).setAAD(head.subarray(0, ID))
+    const cipher = createCipheriv('aes-256-gcm', this.#key, head.subarray(ID)).setAAD(
+      head.subarray(0, ID)
+    )
     const sealed = cipher.update(Buffer.concat([Uint8Array.of(kind), ...body]))
     this.#links.send(Buffer.concat([head, sealed, cipher.final(), cipher.getAuthTag()]), to)
   }

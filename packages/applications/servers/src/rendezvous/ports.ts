@@ -29,7 +29,13 @@ export class Ports {
   readonly #sessions = new Sessions()
   readonly #open = new Map<AbortController, { name: string; opener: string; port?: number }>()
 
-  constructor(triggers: Triggers, inbox: Inbox, links: Links, relays: Relays, stopping: AbortSignal) {
+  constructor(
+    triggers: Triggers,
+    inbox: Inbox,
+    links: Links,
+    relays: Relays,
+    stopping: AbortSignal
+  ) {
     this.#triggers = triggers
     this.#inbox = inbox
     this.#links = links
@@ -40,15 +46,18 @@ export class Ports {
   /** @param opener who may close it again @returns the port */
   async open(name: string, opener: string, at: Address, closing: AbortController): Promise<number> {
     const from = await this.#inbox.name()
-    if (this.#open.size >= PORTS) throw new HttpError(503, `this machine opens at most ${PORTS} ports`)
+    if (this.#open.size >= PORTS)
+      throw new HttpError(503, `this machine opens at most ${PORTS} ports`)
     const signal = AbortSignal.any([closing.signal, this.#stopping])
     this.#open.set(closing, { name, opener })
     signal.addEventListener('abort', () => this.#open.delete(closing))
     let received: UdpReceiver | undefined
-    const socket = await serveUdp(at, (data, sender) => received?.(data, sender), signal).catch((error) => {
-      closing.abort()
-      throw new HttpError(409, error.message)
-    })
+    const socket = await serveUdp(at, (data, sender) => received?.(data, sender), signal).catch(
+      (error) => {
+        closing.abort()
+        throw new HttpError(409, error.message)
+      }
+    )
     if (signal.aborted) throw new HttpError(409, 'the port was closed while it opened')
     this.#open.set(closing, { name, opener, port: socket.local.port })
 
@@ -89,7 +98,9 @@ export class Ports {
     // Each round sends the offer to the name. The response says how many listen, or that the name was removed since the port opened.
     const round = async () => {
       lacking = link.needsRelay(listeners) ? lacking + 1 : 0
-      link.register(lacking > DIRECT_ROUNDS ? (link.offer().relay ?? (await this.#relays.next())) : undefined)
+      link.register(
+        lacking > DIRECT_ROUNDS ? (link.offer().relay ?? (await this.#relays.next())) : undefined
+      )
       const packet = { data: new Uint8Array(), from, offer: link.offer() }
       const sent = await this.#triggers.send(name, packet, since)
       if (sent === 'removed') closing.abort()
@@ -106,7 +117,8 @@ export class Ports {
   close(name: string, only?: { readonly opener: string; readonly port: number }): boolean {
     const chosen = [...this.#open].filter(
       ([, open]) =>
-        open.name === name && (only === undefined || (open.opener === only.opener && open.port === only.port))
+        open.name === name &&
+        (only === undefined || (open.opener === only.opener && open.port === only.port))
     )
     for (const [closing] of chosen) closing.abort()
     return chosen.length > 0

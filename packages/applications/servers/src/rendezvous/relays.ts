@@ -24,7 +24,10 @@ export class Relays {
   constructor(triggers: Triggers, inbox: Inbox) {
     this.#triggers = triggers
     this.#inbox = inbox
-    inbox.waiting.set(NAME, ({ offer }) => offer && this.#offers.length < OFFERS && this.#offers.push(offer))
+    inbox.waiting.set(
+      NAME,
+      ({ offer }) => offer && this.#offers.length < OFFERS && this.#offers.push(offer)
+    )
   }
 
   /** A relay to try. Undefined until one has answered. */
@@ -36,7 +39,11 @@ export class Relays {
   }
 
   /** Acts as a relay whenever the Halley node is one (`--relay`). It has a byte limit of its own, of the same size as the node's (`--relay-bytes`). */
-  async serve(node: Pick<HalleyNode, 'status'>, links: Links, stopping: AbortSignal): Promise<void> {
+  async serve(
+    node: Pick<HalleyNode, 'status'>,
+    links: Links,
+    stopping: AbortSignal
+  ): Promise<void> {
     const link = new Link(links, () => {})
     // The bytes that are left in this second, when the next second begins, and until when no drop is logged.
     let [bytes, renewAt, quietUntil] = [0, 0, 0]
@@ -44,7 +51,10 @@ export class Relays {
       const to = link.routeOf(frame, from)
       if (to === undefined) return
       if (performance.now() >= renewAt)
-        [bytes, renewAt] = [node.status().reach?.relaying.bytesPerSecond ?? 0, performance.now() + 1_000]
+        [bytes, renewAt] = [
+          node.status().reach?.relaying.bytesPerSecond ?? 0,
+          performance.now() + 1_000
+        ]
       bytes -= frame.length
       if (bytes >= 0) return links.send(frame, to)
       if (performance.now() < quietUntil) return
@@ -57,7 +67,8 @@ export class Relays {
         const outer = /^\/ip[46]\/([^/]+)/.exec(node.status().reach?.at ?? '')?.slice(1) ?? []
         const offer = link.offer()
         const addresses = [...new Set([...outer, ...offer.addresses])]
-        if (from !== undefined) this.#triggers.signal(from, { id: NAME, offer: { ...offer, addresses } })
+        if (from !== undefined)
+          this.#triggers.signal(from, { id: NAME, offer: { ...offer, addresses } })
       }
     }
     let listening: AbortController | undefined
@@ -69,7 +80,9 @@ export class Relays {
         listening = new AbortController()
         answer(AbortSignal.any([listening.signal, stopping]))
           // A name takes only so many listeners, and that many relays are enough.
-          .catch((error: HalleyError) => error.code === 'HANDLER_THREW' || reportUnlessTransient(error))
+          .catch(
+            (error: HalleyError) => error.code === 'HANDLER_THREW' || reportUnlessTransient(error)
+          )
           .finally(() => (listening = undefined))
       }
     }

@@ -63,17 +63,21 @@ export class Rendezvous {
     const [to, port] = [searchParams.get('to'), searchParams.get('port')]
     // Sending to a name, also through a port, needs the right `read`. Listening to it or removing it needs `write`.
     const isSender =
-      method === 'POST' || (to === null && (method === 'PUT' || (method === 'DELETE' && port !== null)))
+      method === 'POST' ||
+      (to === null && (method === 'PUT' || (method === 'DELETE' && port !== null)))
     const check = () => this.#access.check(headers, isSender ? 'read' : 'write', name)
     check()
     const [, password] = loginOf(this.#access.ownerOf(headers))
     if (method === 'POST') {
       const packet = await packetOf(request, name)
       const reached = await this.#webhooks.send(name, packet)
-      return void response.writeHead(202, { 'content-type': 'text/plain' }).end(`sent to ${reached}\n`)
+      return void response
+        .writeHead(202, { 'content-type': 'text/plain' })
+        .end(`sent to ${reached}\n`)
     }
     if (method === 'GET') return this.#stream(name, password, check, response)
-    if (method !== 'PUT' && method !== 'DELETE') throw new HttpError(405, 'GET, POST, PUT or DELETE')
+    if (method !== 'PUT' && method !== 'DELETE')
+      throw new HttpError(405, 'GET, POST, PUT or DELETE')
 
     // Packets are forwarded only to the requester's own address, so that nobody can aim them at others.
     const address = clientOf(request)
@@ -130,7 +134,10 @@ export class Rendezvous {
   }
 
   /** Takes the next packets while earlier ones are being delivered, because the name's object has room for only a few. */
-  async #forward(packets: AsyncIterable<Packet>, deliver: (packet: Packet) => unknown): Promise<void> {
+  async #forward(
+    packets: AsyncIterable<Packet>,
+    deliver: (packet: Packet) => unknown
+  ): Promise<void> {
     for await (const packet of packets)
       this.#webhooks
         .confirm(packet, () => deliver(packet))
@@ -138,7 +145,12 @@ export class Rendezvous {
   }
 
   /** Streams packets to a client, one per line. */
-  async #stream(name: string, password: string, check: () => void, response: ServerResponse): Promise<void> {
+  async #stream(
+    name: string,
+    password: string,
+    check: () => void,
+    response: ServerResponse
+  ): Promise<void> {
     const gone = new AbortController()
     response.on('close', () => gone.abort())
     const signal = AbortSignal.any([gone.signal, this.#stopping])

@@ -80,13 +80,16 @@ export default {
     if ('packet' in payload) return give(payload.packet, Object.values(listeners))
     const { listen, at, signature, end } = payload
     const signed = `${comet.getASOKey()} ${listen} ${at}`
-    const isProven = () => Math.abs(now - at) < SIGNED_MS && comet.verify(this.owner, signed, signature)
-    if (this.owner !== '' && !isProven()) throw new Error('only the owner may listen, or remove the name')
+    const isProven = () =>
+      Math.abs(now - at) < SIGNED_MS && comet.verify(this.owner, signed, signature)
+    if (this.owner !== '' && !isProven())
+      throw new Error('only the owner may listen, or remove the name')
     if (end !== undefined) {
       if (end === 'name') this.removedAt = now
       for (const [name, { capability }] of Object.entries(listeners)) {
         if (end !== 'name' && name !== listen) continue
-        if (capability !== undefined && comet.isWaiting(capability)) comet.reply(capability, 'removed')
+        if (capability !== undefined && comet.isWaiting(capability))
+          comet.reply(capability, 'removed')
         delete listeners[name]
       }
       return 'removed'
@@ -143,7 +146,8 @@ function give(packet: Packet, listeners: readonly Listener[]): number | 'full' {
 
 function bytesOf(packets: readonly Packet[]): number {
   return packets.reduce(
-    (sum, { data, headers = [], query = '' }) => sum + data.length + headers.join().length + query.length,
+    (sum, { data, headers = [], query = '' }) =>
+      sum + data.length + headers.join().length + query.length,
     0
   )
 }

@@ -110,7 +110,8 @@ export class Triggers {
     }
     const first = await retried(() => poll({}))
     const since = Date.now()
-    const leave = () => void this.#ask(name, owner, listen, { end: 'listener' }).catch(reportUnlessTransient)
+    const leave = () =>
+      void this.#ask(name, owner, listen, { end: 'listener' }).catch(reportUnlessTransient)
     if (signal.aborted) leave()
     signal.addEventListener('abort', leave)
     return this.#packets(first, () => poll({ since }, WAIT_MS), signal)

@@ -33,15 +33,23 @@ export const application = defineApplication(
       name: {
         type: 'string',
         value: 'HOST',
-        about: 'name or address under which phones reach this machine (default: the host in --address)'
+        about:
+          'name or address under which phones reach this machine (default: the host in --address)'
       },
-      redirect: { type: 'boolean', about: 'redirect callers to the phones, instead of proxying calls' }
+      redirect: {
+        type: 'boolean',
+        about: 'redirect callers to the phones, instead of proxying calls'
+      }
     }
   }
 )
 
 /** Sets the password of a user. The body is the new password, if there is one already. */
-async function answer(users: Users, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function answer(
+  users: Users,
+  request: IncomingMessage,
+  response: ServerResponse
+): Promise<void> {
   if (request.method !== 'PUT')
     throw new HttpError(405, 'to set a password: curl -X PUT -u NAME:PASSWORD', { allow: 'PUT' })
   const [name, password] = loginOf(request.headers.authorization)
@@ -51,6 +59,7 @@ async function answer(users: Users, request: IncomingMessage, response: ServerRe
   // A password from a file or from `echo` ends with a line break, which no phone would send.
   const next = (await text(bodyOf(request, MAX_PASSWORD))).replace(/[\r\n]+$/, '')
   const change = { digest: digestOf(name, next || password), former: digestOf(name, password) }
-  if ((await users.change(name, change)) === undefined) throw new HttpError(401, 'the password is wrong')
+  if ((await users.change(name, change)) === undefined)
+    throw new HttpError(401, 'the password is wrong')
   response.end('the password is set\n')
 }

@@ -49,7 +49,10 @@ export class Flows {
     const own: Uri[] = []
     for (const route of routes) {
       const uri = readUri(uriOf(route))
-      if (uri === undefined || !(this.isOwn(uri) || (own.length === 0 && !isIP(uri.host) && uri.user === '')))
+      if (
+        uri === undefined ||
+        !(this.isOwn(uri) || (own.length === 0 && !isIP(uri.host) && uri.user === ''))
+      )
         break
       own.push(uri)
     }
@@ -70,5 +73,9 @@ export function endOf({ user }: Uri): Party | undefined {
 /** Whether the sender of a request can be reached only through this proxy: its own address does not lead to it. */
 export function needsFlow(contact: string, { from, isSymmetric }: ServerTransaction): boolean {
   const uri = readUri(contact)
-  return from.protocol !== 'UDP' || uri?.host !== from.address || (isSymmetric && portOf(uri) !== from.port)
+  return (
+    from.protocol !== 'UDP' ||
+    uri?.host !== from.address ||
+    (isSymmetric && portOf(uri) !== from.port)
+  )
 }

@@ -57,16 +57,20 @@ export default {
       ([name]) => !('contacts' in change && name in change.contacts)
     )
     earlier.sort(([, a], [, b]) => a.until - b.until)
-    for (const [name] of earlier) if (Object.keys(this.contacts).length > CONTACTS) delete this.contacts[name]
+    for (const [name] of earlier)
+      if (Object.keys(this.contacts).length > CONTACTS) delete this.contacts[name]
     const contacts = Object.values(this.contacts)
     if (contacts.length > CONTACTS) throw new Error(`a user has at most ${CONTACTS} telephones`)
-    if (contacts.length > 0) comet.setTimer('end', { at: Math.max(...contacts.map(({ until }) => until)) })
+    if (contacts.length > 0)
+      comet.setTimer('end', { at: Math.max(...contacts.map(({ until }) => until)) })
     comet.answer(this.contacts)
     return this
   },
 
   onMerge(siblings) {
-    const digests = siblings.toSorted((a, b) => b.writtenAt - a.writtenAt).map(({ state }) => state.digest)
+    const digests = siblings
+      .toSorted((a, b) => b.writtenAt - a.writtenAt)
+      .map(({ state }) => state.digest)
     this.digest = digests.find((digest) => digest !== '') ?? ''
     this.contacts = {}
     for (const { state } of siblings)

@@ -65,7 +65,9 @@ export class Message {
 
   all(name: string): string[] {
     const wanted = name.toLowerCase()
-    return this.#headers.filter(([present]) => longName(present) === wanted).map(([, value]) => value)
+    return this.#headers
+      .filter(([present]) => longName(present) === wanted)
+      .map(([, value]) => value)
   }
 
   /** Whether the message belongs to a call that has begun: the callee has given it a tag. */
@@ -112,7 +114,9 @@ export class Message {
 
   toBytes(): Buffer {
     const start =
-      this.status === undefined ? `${this.method} ${this.uri} SIP/2.0` : `SIP/2.0 ${this.status} ${this.uri}`
+      this.status === undefined
+        ? `${this.method} ${this.uri} SIP/2.0`
+        : `SIP/2.0 ${this.status} ${this.uri}`
     const headers = this.#headers.filter(([name]) => longName(name) !== 'content-length')
     const lines = [start, ...headers.map(([name, value]) => `${name}: ${value}`)]
     const head = `${lines.join('\r\n')}\r\nContent-Length: ${this.body.length}\r\n\r\n`
@@ -141,11 +145,13 @@ export function readMessage(
     .split(/\r?\n/)
   const [, code, reason = ''] = RESPONSE.exec(start) ?? []
   const [, method = '', uri = '', version] = REQUEST.exec(start) ?? []
-  if (end === null || (code === undefined && method === '')) throw new Error('this is no message of SIP')
+  if (end === null || (code === undefined && method === ''))
+    throw new Error('this is no message of SIP')
   if (lines.length > MAX_HEADERS) throw new Error('there are too many headers')
 
   const faults: [number, string][] = []
-  if (code === undefined && version?.toUpperCase() !== 'SIP/2.0') faults.push([505, 'Version Not Supported'])
+  if (code === undefined && version?.toUpperCase() !== 'SIP/2.0')
+    faults.push([505, 'Version Not Supported'])
   const headers = lines.flatMap((line) => {
     const [, name = '', text = ''] = HEADER.exec(line) ?? []
     const value = trimmed(text)
@@ -171,7 +177,8 @@ export function readMessage(
   else if (length > bytes.length) return undefined
   if (faults.length > 0 && (code !== undefined || !first('Via'))) throw new Error(faults[0]![1])
 
-  const what = code === undefined ? { method, uri } : { method: counted, status: Number(code), uri: reason }
+  const what =
+    code === undefined ? { method, uri } : { method: counted, status: Number(code), uri: reason }
   const message = new Message(what, headers, bytes.subarray(bodyStart, length))
   message.fault = faults[0]
   return { message, length }
@@ -196,11 +203,18 @@ export interface Uri {
  */
 export function readUri(text: string): Uri | undefined {
   const number = /^tel:(\+?[-.()\d*#]+)(?:;.*)?$/i.exec(text)?.[1]
-  const plain = { host: '', port: undefined, protocol: 'UDP', isSecure: false, isLoose: false } as const
+  const plain = {
+    host: '',
+    port: undefined,
+    protocol: 'UDP',
+    isSecure: false,
+    isLoose: false
+  } as const
   if (number !== undefined) return { ...plain, user: number.replaceAll(/[-.()]/g, '') }
-  const parts = /^sip(s?):(?:([^@]*)@)?(\[[\d:a-f.]+\]|[-\w.]+)(?::(\d{1,5}))?((?:;[^?]*)?)(?:\?.*)?$/i.exec(
-    text
-  )
+  const parts =
+    /^sip(s?):(?:([^@]*)@)?(\[[\d:a-f.]+\]|[-\w.]+)(?::(\d{1,5}))?((?:;[^?]*)?)(?:\?.*)?$/i.exec(
+      text
+    )
   if (parts === null) return undefined
   const [, secure, userinfo = '', host = '', port, parameters = ''] = parts
   const transport = /;transport=(tcp|tls)(?:;|$)/i.exec(parameters)?.[1]?.toUpperCase() ?? 'UDP'
@@ -244,7 +258,9 @@ export function uriOf(value: string): string {
 /** The `;name=value` parameters after a header value, excluding those of the URI in brackets. */
 export function parametersOf(value: string): Map<string, string> {
   const parts = value.replace(/^(?:"(?:[^"\\]|\\.)*"|[^"<])*<[^>]*>/, '').matchAll(PARAMETER)
-  return new Map(Array.from(parts, ([, name = '', text = '']) => [name.toLowerCase(), unquoted(text)]))
+  return new Map(
+    Array.from(parts, ([, name = '', text = '']) => [name.toLowerCase(), unquoted(text)])
+  )
 }
 
 export function unquoted(text: string): string {

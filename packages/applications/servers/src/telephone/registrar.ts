@@ -24,7 +24,11 @@ export async function register(
 
   const values = request.all('Contact')
   const lease = request.get('Expires')
-  const by = { node, call: request.get('Call-ID'), sequence: Number.parseInt(request.get('CSeq'), 10) }
+  const by = {
+    node,
+    call: request.get('Call-ID'),
+    sequence: Number.parseInt(request.get('CSeq'), 10)
+  }
   const contacts: User['contacts'] = {}
   for (const value of values) {
     const uri = uriOf(value)

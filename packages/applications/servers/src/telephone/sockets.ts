@@ -52,7 +52,10 @@ export class Sockets {
   /** `10.0.0.1:5060`, where others reach this program. */
   self = ''
 
-  constructor({ server, stopping, host }: Binding, receive: (message: Message, from: Party) => void) {
+  constructor(
+    { server, stopping, host }: Binding,
+    receive: (message: Message, from: Party) => void
+  ) {
     this.#server = server
     this.#receive = receive
     const isHttp = (first: Buffer) => HTTP.test(first.toString('latin1', 0, 16))
@@ -119,7 +122,11 @@ export class Sockets {
     socket.on('close', () => this.#open.delete(socket))
   }
 
-  async #bind(at: AddressInfo, stopping: AbortSignal, host = ownAddresses(at.address)[0]!): Promise<void> {
+  async #bind(
+    at: AddressInfo,
+    stopping: AbortSignal,
+    host = ownAddresses(at.address)[0]!
+  ): Promise<void> {
     this.self = `${inUri(host.toLowerCase())}:${at.port}`
     const received: UdpReceiver = (bytes, { address, port }) => {
       // Phones send empty lines or four zeros to keep a NAT mapping alive.
@@ -215,7 +222,9 @@ export function nameOf({ protocol, address, port }: Party): string {
 
 export function partyOf(name: string): Party | undefined {
   const [, protocol, address, port] = /^(UDP|TCP|TLS) \[?(.+?)\]?:(\d+)$/.exec(name) ?? []
-  return address === undefined ? undefined : { protocol: protocol as Protocol, address, port: Number(port) }
+  return address === undefined
+    ? undefined
+    : { protocol: protocol as Protocol, address, port: Number(port) }
 }
 
 function inUri(address: string): string {

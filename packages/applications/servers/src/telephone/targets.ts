@@ -49,7 +49,10 @@ export class Targets {
     if (lastRoute !== undefined && phone !== undefined) {
       // A flow leads on to its phone, unless the request has just come from that phone. With two signed routes, the last is always the receiver's.
       const isForPhone = signedRoutes.length > 1 || nameOf(phone) !== nameOf(from)
-      if (isForPhone && (signedRoutes.includes(lastRoute) || (await this.#isRegistered(lastRoute, request))))
+      if (
+        isForPhone &&
+        (signedRoutes.includes(lastRoute) || (await this.#isRegistered(lastRoute, request)))
+      )
         return [[{ uri: request.uri, party: phone, isFlow: true }]]
     }
 
@@ -58,7 +61,10 @@ export class Targets {
       return this.#phonesOf(uri.user, request)
     // Do not act as an open relay: forward only along a route that this proxy has signed, or from or to a registered phone.
     const nextUri = route === undefined ? uri : readUri(uriOf(route))
-    if (nextUri === undefined || !(signedRoutes.length > 0 || (await this.#isKnown(request, from, uri))))
+    if (
+      nextUri === undefined ||
+      !(signedRoutes.length > 0 || (await this.#isKnown(request, from, uri)))
+    )
       throw new SipError(403, 'Forbidden')
     const nextHop = await partyAt(nextUri)
     if (nextHop === undefined) throw new SipError(480, 'Temporarily Unavailable')
@@ -69,17 +75,24 @@ export class Targets {
 
   async #phonesOf(name: string, request: Message): Promise<Target[][]> {
     // An ACK cannot be challenged. Guests may call under names that have no password.
-    const caller = request.method !== 'ACK' && this.#users.authenticate(request, userOf(request, 'From'))
+    const caller =
+      request.method !== 'ACK' && this.#users.authenticate(request, userOf(request, 'From'))
     const [user] = await Promise.all([this.#users.read(name), caller])
     const all = Object.values(user?.contacts ?? {}).filter(({ until }) => until > Date.now())
     if (all.length === 0 && !user?.digest) throw new SipError(404, 'Not Found')
     if (all.length > 0 && this.#isRedirecting && request.method === 'INVITE') {
-      const contacts = all.map(({ uri, preference }) => ['Contact', `<${uri}>;q=${preference}`] as const)
+      const contacts = all.map(
+        ({ uri, preference }) => ['Contact', `<${uri}>;q=${preference}`] as const
+      )
       throw new SipError(302, 'Moved Temporarily', ...contacts)
     }
     const groups = [...Map.groupBy(all, ({ preference }) => preference)].sort(([a], [b]) => b - a)
-    const targets = groups.map(([, group]) => Promise.all(group.map((contact) => this.#targetOf(contact))))
-    return (await Promise.all(targets)).map((group) => group.filter((target) => target !== undefined))
+    const targets = groups.map(([, group]) =>
+      Promise.all(group.map((contact) => this.#targetOf(contact)))
+    )
+    return (await Promise.all(targets)).map((group) =>
+      group.filter((target) => target !== undefined)
+    )
   }
 
   async #targetOf({ uri: written, flow = '', node }: Contact): Promise<Target | undefined> {
@@ -89,14 +102,17 @@ export class Targets {
     const phone = flowUri && this.#flows.isOwn(flowUri) ? endOf(flowUri) : undefined
     if (phone !== undefined) return { uri, party: phone, isFlow: true }
     // The phone has registered at another node, so the request goes through that one. If it is down, the phone may still answer at its own address.
-    const isNodeUp = flowUri && this.#node.peers().some(({ id, connected }) => id === node && connected)
+    const isNodeUp =
+      flowUri && this.#node.peers().some(({ id, connected }) => id === node && connected)
     const party = await partyAt(isNodeUp ? flowUri : readUri(uri)!)
     return party && { uri, party, ...(isNodeUp && { route: flow }) }
   }
 
   /** Whether the receiver has registered with this flow. After a restart of the proxy, the signatures of earlier flows no longer verify. */
   async #isRegistered({ user }: Uri, request: Message): Promise<boolean> {
-    return (await this.#contactsOf(request, 'To')).some(({ flow = '' }) => readUri(flow)?.user === user)
+    return (await this.#contactsOf(request, 'To')).some(
+      ({ flow = '' }) => readUri(flow)?.user === user
+    )
   }
 
   /** Whether the sender or the receiver in a call is a phone that has registered. */

@@ -32,7 +32,12 @@ export class Telephone {
   #registering = 0
 
   /** @param redirect whether to redirect callers to the phones instead of proxying the call */
-  constructor(node: Pick<HalleyNode, 'id' | 'peers'>, users: Users, binding: Binding, redirect = false) {
+  constructor(
+    node: Pick<HalleyNode, 'id' | 'peers'>,
+    users: Users,
+    binding: Binding,
+    redirect = false
+  ) {
     this.#id = node.id
     this.#users = users
     this.#transactions = new Transactions(binding, (asked) => void this.#answer(asked))
@@ -48,13 +53,19 @@ export class Telephone {
       if (request.method === 'INVITE') this.#respond(asked, 100, 'Trying')
       await this.#handle(asked)
     } catch (error) {
-      if (error instanceof SipError) return this.#respond(asked, error.status, error.message, error.headers)
+      if (error instanceof SipError)
+        return this.#respond(asked, error.status, error.message, error.headers)
       console.error(`${request.method} ${request.uri}: ${(error as HalleyError).message}`)
       this.#respond(asked, 500, 'Server Internal Error', [retryAfter()])
     }
   }
 
-  #respond(asked: ServerTransaction, status: number, reason: string, headers: readonly Header[] = []): void {
+  #respond(
+    asked: ServerTransaction,
+    status: number,
+    reason: string,
+    headers: readonly Header[] = []
+  ): void {
     const { request, respond } = asked
     const response = this.#transactions.answer(request, status, reason)
     for (const [name, value] of headers) response.add(name, value)
@@ -68,16 +79,19 @@ export class Telephone {
       throw new SipError(416, 'Unsupported URI Scheme')
     const isRegister = request.method === 'REGISTER'
     const needed = [...request.all('Proxy-Require'), ...(isRegister ? request.all('Require') : [])]
-    if (needed.length > 0) throw new SipError(420, 'Bad Extension', ['Unsupported', needed.join(', ')])
+    if (needed.length > 0)
+      throw new SipError(420, 'Bad Extension', ['Unsupported', needed.join(', ')])
     const hops = request.get('Max-Forwards') || '70'
     if (!/^\d+$/.test(hops) || Number(hops) > 255) throw new SipError(400, 'Bad Max-Forwards')
     const isRouted = request.all('Route').length > 0 && request.isInCall
-    if (request.method === 'OPTIONS' && uri.user === '' && !isRouted) return this.#respond(asked, 200, 'OK')
+    if (request.method === 'OPTIONS' && uri.user === '' && !isRouted)
+      return this.#respond(asked, 200, 'OK')
     if (isRegister) return this.#register(asked)
     if (Number(hops) === 0) throw new SipError(483, 'Too Many Hops')
     // Contacts that lead back here would otherwise multiply a request (RFC 5393).
     const mark = markOf(request)
-    if (request.all('Via').some((via) => via.includes(`.${mark}.`))) throw new SipError(482, 'Loop Detected')
+    if (request.all('Via').some((via) => via.includes(`.${mark}.`)))
+      throw new SipError(482, 'Loop Detected')
     request.set('Max-Forwards', `${Number(hops) - 1}`)
     const isAllowed = ({ party }: Target) => !uri.isSecure || party.protocol === 'TLS'
     const groups = (await this.#targets.of(asked)).map((group) => group.filter(isAllowed))
@@ -85,7 +99,8 @@ export class Telephone {
   }
 
   async #register(asked: ServerTransaction): Promise<void> {
-    if (this.#waiting.length >= WAITING) throw new SipError(503, 'Service Unavailable', retryAfter())
+    if (this.#waiting.length >= WAITING)
+      throw new SipError(503, 'Service Unavailable', retryAfter())
     if (this.#registering < REGISTERING) this.#registering++
     else await new Promise<void>((resolve) => this.#waiting.push(resolve))
     try {
@@ -130,7 +145,9 @@ export class Telephone {
         resolve()
       }
       const onward = this.#onward(asked, target)
-      cancels.push(this.#transactions.send(onward, target.party, mark, answered, this.#byTcp(asked, target)))
+      cancels.push(
+        this.#transactions.send(onward, target.party, mark, answered, this.#byTcp(asked, target))
+      )
       return promise
     }
     asked.onCancel = end

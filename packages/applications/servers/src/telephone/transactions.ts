@@ -58,7 +58,10 @@ export class Transactions {
     this.#handle = handle
     this.sockets = new Sockets(binding, (message, from) => {
       if (message.status === undefined) this.#receive(message, from)
-      else this.#sent.get(`${message.method} ${parametersOf(message.get('Via')).get('branch')}`)?.(message)
+      else
+        this.#sent.get(`${message.method} ${parametersOf(message.get('Via')).get('branch')}`)?.(
+          message
+        )
     })
   }
 
@@ -80,9 +83,11 @@ export class Transactions {
     // A refused INVITE is also kept under a key without a branch, because some phones use another branch in their ACK. The ACK removes that
     // entry, which ends the retransmissions of the refusal.
     const refusedKey = key('refused', '')
-    const invited = this.#serverTransactions.get(key('INVITE')) ?? this.#serverTransactions.get(refusedKey)
+    const invited =
+      this.#serverTransactions.get(key('INVITE')) ?? this.#serverTransactions.get(refusedKey)
     const isRefused = (invited?.last?.status ?? 0) >= 300
-    if (request.method === 'ACK' && isRefused) return void this.#serverTransactions.delete(refusedKey)
+    if (request.method === 'ACK' && isRefused)
+      return void this.#serverTransactions.delete(refusedKey)
 
     const isSymmetric = parameters.has('rport')
     const listening = { ...from, port: portOf({ ...from, port: sender.port }) }
@@ -90,7 +95,11 @@ export class Transactions {
     const back = () =>
       (from.protocol === 'UDP' ? isSymmetric : this.sockets.isOpen(from)) ? from : listening
     const seen = `;received=${from.address}${isSymmetric ? `;rport=${from.port}` : ''}`
-    request.set('Via', via.replaceAll(/;\s*(?:rport|received)(?:\s*=[^;]*)?(?=;|$)/gi, '') + seen, ...others)
+    request.set(
+      'Via',
+      via.replaceAll(/;\s*(?:rport|received)(?:\s*=[^;]*)?(?=;|$)/gi, '') + seen,
+      ...others
+    )
     const asked: ServerTransaction = {
       request,
       from,
@@ -134,7 +143,8 @@ export class Transactions {
     byTcp?: () => Message
   ): Cancel {
     const branch = `z9hG4bK.${mark}.${randomBytes(8).toString('hex')}`
-    const viaOf = ({ protocol }: Party) => `SIP/2.0/${protocol} ${this.sockets.self};branch=${branch};rport`
+    const viaOf = ({ protocol }: Party) =>
+      `SIP/2.0/${protocol} ${this.sockets.self};branch=${branch};rport`
     request.add('Via', viaOf(to))
     if (request.method === 'ACK') {
       this.#send(request, to)
@@ -164,7 +174,8 @@ export class Transactions {
       else if (isInvite && wasAsking) sendCancel()
       answered(response)
     }
-    const fail = (status: number, reason: string) => take(received(this.answer(request, status, reason)))
+    const fail = (status: number, reason: string) =>
+      take(received(this.answer(request, status, reason)))
     const sendCancel = () => {
       const { request, to } = latest
       const message = request.follow('CANCEL', request.get('To')).set('Reason', ...reasons)
@@ -191,13 +202,15 @@ export class Transactions {
     this.#sent.set(key, (response) => {
       const status = response.status!
       const wasOver = phase === 'over'
-      if (isInvite && status >= 300) this.#send(latest.request.follow('ACK', response.get('To')), latest.to)
+      if (isInvite && status >= 300)
+        this.#send(latest.request.follow('ACK', response.get('To')), latest.to)
       received(response)
       take(response)
       // A phone retransmits its 2xx until it gets an ACK, which only the caller can send.
       if (wasOver && isInvite && status >= 200 && status < 300) answered(response)
     })
-    const again = () => this.sockets.send(request, to).catch(() => fail(480, 'Temporarily Unavailable'))
+    const again = () =>
+      this.sockets.send(request, to).catch(() => fail(480, 'Temporarily Unavailable'))
     void again()
     const isOver = () => phase === 'over' || (isInvite && phase === 'ringing')
     if (to.protocol === 'UDP') repeat(again, isOver)

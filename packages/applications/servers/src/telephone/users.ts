@@ -46,13 +46,18 @@ export class Users {
   async #readFor(right: Right, name: string): Promise<User | undefined> {
     const listed = this.#access.passwordOf(name)
     // A name without the right gets a password that nobody knows. So nobody can answer the challenge, and nobody learns which names exist.
-    if (!this.#access.allows(name, right, name)) return { digest: this.#sign(`locked ${name}`), contacts: {} }
+    if (!this.#access.allows(name, right, name))
+      return { digest: this.#sign(`locked ${name}`), contacts: {} }
     const user = await this.read(name)
-    return listed === undefined ? user : { digest: digestOf(name, listed), contacts: user?.contacts ?? {} }
+    return listed === undefined
+      ? user
+      : { digest: digestOf(name, listed), contacts: user?.contacts ?? {} }
   }
 
   mayChoosePassword(name: string): boolean {
-    return this.#access.passwordOf(name) === undefined && this.#access.allows(undefined, 'write', name)
+    return (
+      this.#access.passwordOf(name) === undefined && this.#access.allows(undefined, 'write', name)
+    )
   }
 
   /** @returns the phones of the user, or undefined if the former password is wrong */
@@ -74,13 +79,22 @@ export class Users {
     const user = await this.#readFor(isRegister ? 'write' : 'read', name)
     if (!user?.digest) return user
     const proofs = request.all(isRegister ? 'Authorization' : 'Proxy-Authorization').map(fieldsOf)
-    const correct = proofs.filter(({ realm, username = '', nonce, uri, qop, nc, cnonce, response = '' }) => {
-      // Phones that follow RFC 2543 send no qop.
-      const parts = [user.digest, nonce, ...(qop ? [nc, cnonce, qop] : []), md5(`${request.method}:${uri}`)]
-      return (
-        realm === REALM && username.split('@')[0] === name && response.toLowerCase() === md5(parts.join(':'))
-      )
-    })
+    const correct = proofs.filter(
+      ({ realm, username = '', nonce, uri, qop, nc, cnonce, response = '' }) => {
+        // Phones that follow RFC 2543 send no qop.
+        const parts = [
+          user.digest,
+          nonce,
+          ...(qop ? [nc, cnonce, qop] : []),
+          md5(`${request.method}:${uri}`)
+        ]
+        return (
+          realm === REALM &&
+          username.split('@')[0] === name &&
+          response.toLowerCase() === md5(parts.join(':'))
+        )
+      }
+    )
     if (correct.some((proof) => this.#use(proof))) return user
     const nonce = `${Date.now()}-${randomBytes(8).toString('hex')}`
     // Without `stale`, a phone whose nonce is old or from another machine would take its password for wrong, and give up.
@@ -101,7 +115,8 @@ export class Users {
   #use({ nonce = '', qop, nc = '' }: Fields): boolean {
     const [text = '', signature] = nonce.split('.')
     const count = qop ? Number.parseInt(nc, 16) : 1
-    const isRecent = signature === this.#sign(text) && Date.now() - Number.parseInt(text, 10) < CHALLENGE_MS
+    const isRecent =
+      signature === this.#sign(text) && Date.now() - Number.parseInt(text, 10) < CHALLENGE_MS
     if (!isRecent || !(count > (this.#uses.get(nonce) ?? 0))) return false
     this.#uses.set(nonce, count)
     setTimeout(() => this.#uses.delete(nonce), CHALLENGE_MS).unref()
@@ -113,7 +128,9 @@ type Fields = Partial<Record<string, string>>
 
 function fieldsOf(credentials: string): Fields {
   const fields = asUtf8(credentials).matchAll(/\b([a-z]+)\s*=\s*("(?:[^"\\]|\\.)*"|[^\s,]+)/gi)
-  return Object.fromEntries(Array.from(fields, ([, name, text]) => [name!.toLowerCase(), unquoted(text!)]))
+  return Object.fromEntries(
+    Array.from(fields, ([, name, text]) => [name!.toLowerCase(), unquoted(text!)])
+  )
 }
 
 /** Returns a function that signs texts with a new secret, which only this process has. */

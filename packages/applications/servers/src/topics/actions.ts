@@ -69,7 +69,8 @@ function checked(given: Action): Action {
   for (const field of [...TEXTS, ...MAPS]) {
     const value = given[field] ?? ''
     if (value === '') continue
-    if (!(MAPS.includes(field) ? isMap : isText)(value)) throw new Error(`${field} has the wrong type`)
+    if (!(MAPS.includes(field) ? isMap : isText)(value))
+      throw new Error(`${field} has the wrong type`)
     action[field] = field === 'method' ? `${value}`.toUpperCase() : value
   }
   const kind = `${action.action}`.toLowerCase()

@@ -16,7 +16,8 @@ export function notFound(): NtfyError {
 
 export function toNtfyError(error: unknown): NtfyError {
   if (error instanceof NtfyError) return error
-  if (error instanceof HttpError) return new NtfyError(error.status, 100 * error.status + 1, error.message)
+  if (error instanceof HttpError)
+    return new NtfyError(error.status, 100 * error.status + 1, error.message)
   const { code = '', message } = error as { code?: string; message: string }
   if (code === 'BUDGET_EXCEEDED' || code === 'TOPIC_FULL')
     return new NtfyError(429, 42901, 'limit reached: too many requests')

@@ -28,13 +28,15 @@ export function fileTypeOf(
   name: string
 ): { readonly type: string; readonly extension: string } {
   // Android installs a package only if it has this type, and its bytes are those of any ZIP file.
-  if (/\.apk$/i.test(name)) return { type: 'application/vnd.android.package-archive', extension: '.apk' }
+  if (/\.apk$/i.test(name))
+    return { type: 'application/vnd.android.package-archive', extension: '.apk' }
   const start = bytes.subarray(0, SNIFFED_BYTES)
   const found = SIGNATURES.find(([signature]) => signature.test(start.toString('latin1')))
   if (found !== undefined) return { type: found[1], extension: found[2] }
   // The last character may be cut off.
   const ends = start.length < SNIFFED_BYTES ? [0] : [0, 1, 2, 3]
-  const isText = !start.includes(0) && ends.some((cut) => isUtf8(start.subarray(0, start.length - cut)))
+  const isText =
+    !start.includes(0) && ends.some((cut) => isUtf8(start.subarray(0, start.length - cut)))
   return isText
     ? { type: 'text/plain; charset=utf-8', extension: '.txt' }
     : { type: 'application/octet-stream', extension: '.bin' }

@@ -42,7 +42,9 @@ export interface Attachment {
 /** What a request has published: a text, the bytes of a push, or a file. */
 export type Body = string | Buffer | Attachment
 
-const PRIORITIES = new Map(Object.entries({ min: 1, low: 2, default: 3, high: 4, max: 5, urgent: 5 }))
+const PRIORITIES = new Map(
+  Object.entries({ min: 1, low: 2, default: 3, high: 4, max: 5, urgent: 5 })
+)
 /** Names of topics, and of messages. */
 const NAME = /^[-_A-Za-z0-9]{1,64}$/
 /** The names of parameters: the URL of an attachment, and a file's name. */
@@ -52,7 +54,11 @@ const TEXT_FIELDS = /^(title|tags|click|icon|attach|filename)$/
 const URL_START = /^https?:\/\//
 /** Unsupported features. ntfy gives the same errors where they are not configured. */
 const UNSUPPORTED = [
-  [['x-email', 'x-e-mail', 'email', 'e-mail', 'mail', 'e'], 40001, 'e-mail notifications are not enabled'],
+  [
+    ['x-email', 'x-e-mail', 'email', 'e-mail', 'mail', 'e'],
+    40001,
+    'e-mail notifications are not enabled'
+  ],
   [['x-call', 'call'], 40032, 'calling is disabled'],
   [['x-template', 'template', 'tpl'], 40044, 'templates are not enabled'],
   [['x-poll-id', 'poll-id'], 40000, 'poll requests are not supported']
@@ -79,7 +85,8 @@ export class Parameters {
     request: IncomingMessage,
     body: string
   ): [topic: string, parameters: Parameters, body: string] {
-    const invalid = (what: string) => new NtfyError(400, 40024, `request body must be valid JSON: ${what}`)
+    const invalid = (what: string) =>
+      new NtfyError(400, 40024, `request body must be valid JSON: ${what}`)
     let fields: Record<string, unknown>
     try {
       fields = Object(JSON.parse(body))
@@ -87,7 +94,8 @@ export class Parameters {
       throw invalid((error as Error).message)
     }
     const { topic, message, ...others } = fields
-    if (typeof topic !== 'string' || !NAME.test(topic)) throw new NtfyError(400, 40009, 'topic invalid')
+    if (typeof topic !== 'string' || !NAME.test(topic))
+      throw new NtfyError(400, 40009, 'topic invalid')
     if (typeof (message ?? '') !== 'string') throw invalid('the message is no text')
     const headers = { ...request.headers }
     for (const [name, value] of Object.entries(others)) {
@@ -111,13 +119,16 @@ export class Parameters {
       // Browsers send a priority of their own.
       if (value !== '' && !(name === 'priority' && /^u=\d/.test(value))) return value
     }
-    return names.map((name) => this.#query.get(name)?.trim() ?? '').find((value) => value !== '') ?? ''
+    return (
+      names.map((name) => this.#query.get(name)?.trim() ?? '').find((value) => value !== '') ?? ''
+    )
   }
 
   /** Whether the request is for UnifiedPush, whose bodies are passed on unchanged. A Web Push request is recognized by its encoding. */
   get isPush(): boolean {
     return (
-      this.isYes('x-unifiedpush', 'unifiedpush', 'up') || this.#headers['content-encoding'] === 'aes128gcm'
+      this.isYes('x-unifiedpush', 'unifiedpush', 'up') ||
+      this.#headers['content-encoding'] === 'aes128gcm'
     )
   }
 
@@ -174,9 +185,11 @@ export function messageOf(parameters: Parameters, body: Body): Message {
     parameters.get('x-message', 'message', 'm').replaceAll('\\n', '\n')
   const isMarkdown =
     parameters.isYes('x-markdown', 'markdown', 'md') ||
-    parameters.get('x-content-type', 'content-type', 'content_type').toLowerCase() === 'text/markdown'
+    parameters.get('x-content-type', 'content-type', 'content_type').toLowerCase() ===
+      'text/markdown'
   const sequence = parameters.get('x-sequence-id', 'sequence-id', 'sequence_id', 'sid')
-  if (sequence !== '' && !NAME.test(sequence)) throw new NtfyError(400, 40049, 'sequence ID invalid')
+  if (sequence !== '' && !NAME.test(sequence))
+    throw new NtfyError(400, 40049, 'sequence ID invalid')
   // An empty text or list stands for a field that is absent.
   const fields = {
     sequence_id: sequence,
@@ -191,7 +204,9 @@ export function messageOf(parameters: Parameters, body: Body): Message {
     attachment: file,
     content_type: isMarkdown ? 'text/markdown' : ''
   }
-  const given = Object.entries(fields).filter(([, value]) => value !== '' && (value as []).length !== 0)
+  const given = Object.entries(fields).filter(
+    ([, value]) => value !== '' && (value as []).length !== 0
+  )
   return Object.fromEntries(given) as unknown as Message
 }
 
@@ -208,7 +223,9 @@ export function timeFor(parameters: Parameters, now: number): number | undefined
   if (text === '') return undefined
   if (parameters.isNo('x-cache', 'cache'))
     throw new NtfyError(400, 40002, 'cannot disable cache for delayed message')
-  const at = /^\d+$/.test(text) ? Number(text) * 1_000 : (afterPause(text, now) ?? atClock(text, now))
+  const at = /^\d+$/.test(text)
+    ? Number(text) * 1_000
+    : (afterPause(text, now) ?? atClock(text, now))
   if (at === undefined || at < now)
     throw new NtfyError(400, 40004, 'invalid delay parameter: unable to parse delay')
   if (at < now + SOONEST_MS) throw new NtfyError(400, 40005, 'invalid delay parameter: too small')

@@ -14,7 +14,15 @@ import { notReadyReasons } from '../common/front-end.ts'
 import { bodyOf, HttpError, headersFor, UNBUFFERED } from '../common/http.ts'
 import { Attachments, FILE, FILE_MS } from './attachments.ts'
 import { NtfyError, notFound, toNtfyError } from './errors.ts'
-import { ATTACH, type Body, FILENAME, type Message, messageOf, Parameters, timeFor } from './messages.ts'
+import {
+  ATTACH,
+  type Body,
+  FILENAME,
+  type Message,
+  messageOf,
+  Parameters,
+  timeFor
+} from './messages.ts'
 import type { Entry } from './topic.ts'
 import { idAt, KEPT_MS, type Since, Topics, timeOf } from './topics.ts'
 
@@ -94,8 +102,12 @@ export class Ntfy {
       // The client has gone, or notices that the stream ends.
       if (response.headersSent || request.socket.destroyed) return void request.socket.destroy()
       const { status, code, message } = toNtfyError(error)
-      if (status >= 500) console.error(`${request.method} ${request.url?.split('?')[0]}: ${message}`)
-      response.writeHead(status, { 'content-type': 'application/json', ...headersFor(status, error) })
+      if (status >= 500)
+        console.error(`${request.method} ${request.url?.split('?')[0]}: ${message}`)
+      response.writeHead(status, {
+        'content-type': 'application/json',
+        ...headersFor(status, error)
+      })
       response.end(`${JSON.stringify({ code, http: status, error: message })}\n`)
     }
   }
@@ -144,7 +156,8 @@ export class Ntfy {
     }
     if (path === '/v1/health') return send(response, { healthy: true })
     const [, file] = FILE.exec(path) ?? []
-    if (file !== undefined && (method === 'GET' || method === 'HEAD')) return this.#files.send(response, file)
+    if (file !== undefined && (method === 'GET' || method === 'HEAD'))
+      return this.#files.send(response, file)
     const [, names = '', action, clear] = PATH.exec(path) ?? []
     const topics = [...new Set(names.split(','))]
     const isOne = topics.length === 1
@@ -169,7 +182,8 @@ export class Ntfy {
     }
     if (isOne && PUBLISH.test(action)) return this.#publish(response, names, parameters, '')
     if (action === 'auth') return send(response, { success: true })
-    if (topics.length > MAX_TOPICS) throw new NtfyError(400, 40009, `at most ${MAX_TOPICS} topics at once`)
+    if (topics.length > MAX_TOPICS)
+      throw new NtfyError(400, 40009, `at most ${MAX_TOPICS} topics at once`)
     const gone = new AbortController()
     response.on('close', () => gone.abort())
     this.#access.abortUnless(() => check('read', ...topics), gone)
@@ -179,7 +193,8 @@ export class Ntfy {
     response.setHeader('content-type', `${type}; charset=utf-8`)
     response.setHeaders(new Headers({ 'cache-control': 'no-cache', ...UNBUFFERED }))
     await this.#stream(topics, parameters, gone.signal, async (event, latest) => {
-      if (!response.write(write(event, latest))) await once(response, 'drain', { signal: gone.signal })
+      if (!response.write(write(event, latest)))
+        await once(response, 'drain', { signal: gone.signal })
     })
     response.end()
   }
@@ -192,7 +207,10 @@ export class Ntfy {
     body: Body,
     name?: string
   ): Promise<void> {
-    const message = { ...messageOf(parameters, body), ...(name === undefined ? {} : { sequence_id: name }) }
+    const message = {
+      ...messageOf(parameters, body),
+      ...(name === undefined ? {} : { sequence_id: name })
+    }
     return this.#store(response, topic, message, timeFor(parameters, Date.now()))
   }
 
@@ -240,7 +258,8 @@ export class Ntfy {
     gone: AbortController,
     head: Buffer | undefined
   ): Promise<void> {
-    if (head === undefined) throw new NtfyError(400, 40016, 'client not using the websocket protocol')
+    if (head === undefined)
+      throw new NtfyError(400, 40016, 'client not using the websocket protocol')
     // Throws for an invalid `since` while an HTTP error can still be sent.
     sinceOf(parameters)
     const { socket: connection } = response.req
@@ -289,7 +308,8 @@ export class Ntfy {
       reader.missed = [...(value?.entries ?? [])]
       reader.hasMore = value?.hasMore ?? false
     }
-    const position = () => readers.flatMap(({ latest }) => latest || []).join(',') || idAt(Date.now())
+    const position = () =>
+      readers.flatMap(({ latest }) => latest || []).join(',') || idAt(Date.now())
     const sendEntry = async (topic: string, entry: Entry, isMissed = false) => {
       const event = toEvent(topic, entry)
       // A message that was published without caching has no expiry, and goes only to those who were connected.
@@ -302,7 +322,12 @@ export class Ntfy {
     }
     const sendNotice = (event: 'open' | 'keepalive') => {
       const now = Date.now()
-      const notice = { id: idAt(now), time: Math.floor(now / 1_000), event, topic: topics.join(',') }
+      const notice = {
+        id: idAt(now),
+        time: Math.floor(now / 1_000),
+        event,
+        topic: topics.join(',')
+      }
       return write(notice, position())
     }
     // One at a time, or they would pile up for a client that does not read.

@@ -80,7 +80,10 @@ export default class Topic {
   onTimer({ name }: { name: string }) {
     const now = comet.getSystemTime()
     if (name === 'publish') {
-      for (const { key, value } of scheduled.list({ end: digitsOf(now + 1), limit: PAGE.rows / 2 })) {
+      for (const { key, value } of scheduled.list({
+        end: digitsOf(now + 1),
+        limit: PAGE.rows / 2
+      })) {
         this.#cancel(value.name)
         this.#add(timeOf(key), key.slice(8), value.text)
       }

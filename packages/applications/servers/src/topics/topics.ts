@@ -61,7 +61,11 @@ export class Topics {
   async *read(name: string, since: Since, signal: AbortSignal): AsyncGenerator<News, void, void> {
     const topic = await this.#open(name)
     let position: string | undefined
-    for await (const { value: recent, error } of this.#topics.watch<Entry[]>(name, 'recent', signal)) {
+    for await (const { value: recent, error } of this.#topics.watch<Entry[]>(
+      name,
+      'recent',
+      signal
+    )) {
       // A reader that has begun waits for the network. A new one is better told to try another machine.
       if (error !== undefined && position === undefined) throw error
       if (error !== undefined) continue
@@ -103,7 +107,11 @@ export function idAt(time: number): string {
 }
 
 /** The id after which a reader's messages begin. */
-async function startOf(topic: Remote<Topic>, since: Since, recent: readonly Entry[]): Promise<string> {
+async function startOf(
+  topic: Remote<Topic>,
+  since: Since,
+  recent: readonly Entry[]
+): Promise<string> {
   const last = recent.at(-1)?.id ?? ''
   if (since === 'all') return ''
   if (since === 'none') return last
@@ -116,7 +124,10 @@ async function startOf(topic: Remote<Topic>, since: Since, recent: readonly Entr
 }
 
 /** Joins pages until they make a batch. An empty page is the last one. */
-async function batchAfter(id: string, pageAfter: (id: string) => Promise<Entry[]>): Promise<Entry[]> {
+async function batchAfter(
+  id: string,
+  pageAfter: (id: string) => Promise<Entry[]>
+): Promise<Entry[]> {
   const entries: Entry[] = []
   for (let characters = 0; characters < BATCH_CHARACTERS;) {
     const page = await pageAfter(entries.at(-1)?.id ?? id)

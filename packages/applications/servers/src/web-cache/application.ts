@@ -26,7 +26,10 @@ export const application = defineApplication(
     if (site.length === 0) fail('--site is missing: which web site is served?', 2)
     const bytes = Number(megabytes) * 1e6
     if (!(bytes >= LEAST_BYTES && Number.isFinite(bytes)))
-      fail(`--megabytes ${megabytes}: this is not a number of at least ${Math.ceil(LEAST_BYTES / 1e6)}`, 2)
+      fail(
+        `--megabytes ${megabytes}: this is not a number of at least ${Math.ceil(LEAST_BYTES / 1e6)}`,
+        2
+      )
     const purgeMs = millisecondsOf('purge-seconds', given['purge-seconds'], PURGE_MS)
     const timeoutMs = millisecondsOf('timeout-seconds', given['timeout-seconds'], TIMEOUT_MS)
     const shelves = new Shelves(node, bytes)
@@ -44,13 +47,16 @@ export const application = defineApplication(
         const found = find(request)
         if (found === undefined)
           answerError(response, 421, `this proxy does not serve ${request.headers.host}`)
-        else if (!request.url?.startsWith('/')) answerError(response, 400, 'the path has to begin with /')
+        else if (!request.url?.startsWith('/'))
+          answerError(response, 400, 'the path has to begin with /')
         else found.cache.answer(request, response)
       })
     )
     const tunnels = new Set<Duplex>()
     server.on('upgrade', (request, socket, early) => {
-      tunnels.add(socket.on('error', () => socket.destroy()).on('close', () => tunnels.delete(socket)))
+      tunnels.add(
+        socket.on('error', () => socket.destroy()).on('close', () => tunnels.delete(socket))
+      )
       const found = request.url?.startsWith('/') ? find(request) : undefined
       if (found === undefined) refuse(socket, 421, 'Misdirected Request')
       else found.site.tunnel(request, socket, early)
@@ -75,7 +81,11 @@ export const application = defineApplication(
         value: 'NAME=URL',
         about: 'a site and its origin server; required, and repeatable'
       },
-      dns: { type: 'string', value: 'HOST:PORT', about: 'answer DNS queries here with the nearest proxies' },
+      dns: {
+        type: 'string',
+        value: 'HOST:PORT',
+        about: 'answer DNS queries here with the nearest proxies'
+      },
       megabytes: {
         type: 'string',
         value: 'COUNT',

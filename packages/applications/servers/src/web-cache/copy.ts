@@ -25,7 +25,12 @@ export class Copy {
   }
 
   /** @param how for `Cache-Status` (RFC 9211) @param own further fields for this client only */
-  send({ headers, method }: IncomingMessage, response: ServerResponse, how: string, own: Fields = []): void {
+  send(
+    { headers, method }: IncomingMessage,
+    response: ServerResponse,
+    how: string,
+    own: Fields = []
+  ): void {
     const { status } = this.policy.head
     const age = `${Math.floor(this.policy.ageMs(Date.now()) / 1_000)}`
     const added = [...own, 'Age', age, 'Cache-Status', `halley; ${how}`]

@@ -31,7 +31,9 @@ export class Directory {
   nearest(levels: readonly number[] = LEVELS_MS): string[] {
     const own = this.#node.coordinates()
     const away = new Set(this.#node.peers().flatMap(({ id, connected }) => (connected ? [] : [id])))
-    const up = Object.entries(this.#proxies).filter(([id, { until }]) => until > Date.now() && !away.has(id))
+    const up = Object.entries(this.#proxies).filter(
+      ([id, { until }]) => until > Date.now() && !away.has(id)
+    )
     const known = up.map(([id, { address, place }]) => ({
       address,
       ms: id === this.#node.id ? 0 : own && place ? distance(own, place) : Number.POSITIVE_INFINITY

@@ -55,7 +55,10 @@ export async function serveDns(
     hasDescriptorsFor('client') ? serveConnection(connection, zones) : connection.destroy()
   )
   server.maxConnections = CONNECTIONS
-  await once(server.listen({ host: address, port: socket.local.port, signal: stopping }), 'listening')
+  await once(
+    server.listen({ host: address, port: socket.local.port, signal: stopping }),
+    'listening'
+  )
   server.on('error', console.error)
 }
 
@@ -79,7 +82,11 @@ function serveConnection(connection: Socket, zones: Zones): void {
 }
 
 /** @returns undefined if the packet is not a query, or is too long */
-export function answerOf(bytes: Buffer, zones: Zones, transport: 'udp' | 'tcp' = 'udp'): Buffer | undefined {
+export function answerOf(
+  bytes: Buffer,
+  zones: Zones,
+  transport: 'udp' | 'tcp' = 'udp'
+): Buffer | undefined {
   if (bytes.length > QUERY_BYTES) return undefined
   try {
     const query = decode(bytes)
@@ -115,12 +122,18 @@ function respond(
   const empty = {
     type: 'response',
     id,
-    flags: (flags & (RECURSION_DESIRED | OPCODE_BITS)) | (records.answers ? AUTHORITATIVE_ANSWER : 0) | rcode,
+    flags:
+      (flags & (RECURSION_DESIRED | OPCODE_BITS)) |
+      (records.answers ? AUTHORITATIVE_ANSWER : 0) |
+      rcode,
     questions: questions.slice(0, 1),
     additionals: options.length === 0 ? [] : [own as OptAnswer]
   } satisfies Packet
   const whole = encode({ ...empty, ...records })
-  const room = Math.max(DATAGRAM_BYTES.plain, Math.min(options[0]?.udpPayloadSize ?? 0, DATAGRAM_BYTES.edns))
+  const room = Math.max(
+    DATAGRAM_BYTES.plain,
+    Math.min(options[0]?.udpPayloadSize ?? 0, DATAGRAM_BYTES.edns)
+  )
   if (transport === 'tcp' || whole.length <= room) return whole
   return encode({ ...empty, flags: empty.flags | TRUNCATED_RESPONSE })
 }
@@ -132,22 +145,33 @@ interface Found extends Pick<Packet, 'answers' | 'authorities'> {
 
 function lookUp({ name, type, class: kind }: Question, { names, proxies, servers }: Zones): Found {
   const wanted = name.toLowerCase()
-  const [zone] = names.filter((one) => `.${wanted}`.endsWith(`.${one}`)).sort((a, b) => b.length - a.length)
+  const [zone] = names
+    .filter((one) => `.${wanted}`.endsWith(`.${one}`))
+    .sort((a, b) => b.length - a.length)
   if (zone === undefined || kind !== 'IN' || type === 'AXFR' || type === 'IXFR')
     return { rcode: RCODES.refused }
   const server = `ns.${zone}`
-  const times = { refresh: NS_SECONDS, retry: NS_SECONDS, expire: 24 * NS_SECONDS, minimum: SECONDS }
+  const times = {
+    refresh: NS_SECONDS,
+    retry: NS_SECONDS,
+    expire: 24 * NS_SECONDS,
+    minimum: SECONDS
+  }
   const data = { mname: server, rname: `hostmaster.${zone}`, serial: 1, ...times }
   const soa: Answer = { name: zone, type: 'SOA', ttl: SECONDS, data }
   if (wanted !== zone && wanted !== server)
     return { rcode: RCODES.noSuchName, answers: [], authorities: [soa] }
   // Name servers are chosen at any distance.
-  const addresses = wanted === zone ? proxies.nearest() : servers.nearest([Number.POSITIVE_INFINITY])
+  const addresses =
+    wanted === zone ? proxies.nearest() : servers.nearest([Number.POSITIVE_INFINITY])
   const all = addresses.map(
     (data): Answer => ({ name, type: isIPv4(data) ? 'A' : 'AAAA', ttl: SECONDS, data })
   )
-  if (wanted === zone) all.push({ ...soa, name }, { name, type: 'NS', ttl: NS_SECONDS, data: server })
+  if (wanted === zone)
+    all.push({ ...soa, name }, { name, type: 'NS', ttl: NS_SECONDS, data: server })
   // RFC 8482: one type is a sufficient answer to ANY.
-  const answers = all.filter((record) => record.type === ((type as string) === 'ANY' ? all[0]?.type : type))
+  const answers = all.filter(
+    (record) => record.type === ((type as string) === 'ANY' ? all[0]?.type : type)
+  )
   return { rcode: RCODES.ok, answers, authorities: answers.length === 0 ? [soa] : [] }
 }

@@ -56,7 +56,8 @@ export class Pages {
   /** The variants of each page, the latest first, by path. */
   readonly #copies = new LRUCache<string, readonly Copy[]>({
     maxSize: REMEMBERED_BYTES,
-    sizeCalculation: (copies, path) => copies.reduce((sum, copy) => sum + bytesOf(copy), path.length),
+    sizeCalculation: (copies, path) =>
+      copies.reduce((sum, copy) => sum + bytesOf(copy), path.length),
     onInsert: (_, path) => this.#paths.set(shortHash(path), path),
     dispose: (_, path) => this.#paths.delete(shortHash(path))
   })
@@ -77,7 +78,13 @@ export class Pages {
   #writes = 0
   #restUntil = 0
 
-  constructor(site: string, node: Store, shelves: Shelves, stopping: AbortSignal, purgeMs = PURGE_MS) {
+  constructor(
+    site: string,
+    node: Store,
+    shelves: Shelves,
+    stopping: AbortSignal,
+    purgeMs = PURGE_MS
+  ) {
     this.#site = site
     this.#node = node
     this.#shelves = shelves
@@ -93,7 +100,9 @@ export class Pages {
 
   /** The copy in memory that suits the request. */
   remembered(path: string, request: Fields): Copy | undefined {
-    const copy = this.#copies.get(path)?.find(({ policy, variant }) => policy.variantOf(request) === variant)
+    const copy = this.#copies
+      .get(path)
+      ?.find(({ policy, variant }) => policy.variantOf(request) === variant)
     return copy === undefined || this.#isPurged(copy, path) ? undefined : copy
   }
 
@@ -105,14 +114,16 @@ export class Pages {
       await this.#hasPurges.promise
       return this.#shelves.read(this.#site + path, request, known)
     })
-    const isLater = found !== undefined && found.policy.head.askedAt > (known?.policy.head.askedAt ?? 0)
+    const isLater =
+      found !== undefined && found.policy.head.askedAt > (known?.policy.head.askedAt ?? 0)
     if (isLater && !this.#isPurged(found, path)) this.#remember(path, found, since)
     return this.remembered(path, request)
   }
 
   /** Keeps a page, and shares it unless each use needs a request to the site anyway. Never rejects. */
   async keep(path: string, copy: Copy, since: Moment): Promise<void> {
-    if (!this.#remember(path, copy, since) || !copy.policy.hasLifetime || this.#writes === WRITES) return
+    if (!this.#remember(path, copy, since) || !copy.policy.hasLifetime || this.#writes === WRITES)
+      return
     this.#writes++
     await this.#tried(10 * FETCH_MS, async () => {
       await this.#shelves.write(this.#site + path, copy)
@@ -134,7 +145,9 @@ export class Pages {
     if (taken === undefined) return undefined
     if (taken !== 'taken')
       return () =>
-        this.#tried(FETCH_MS, () => ordered.delete(key, { ifMatch: taken.context }).catch(unlessTaken))
+        this.#tried(FETCH_MS, () =>
+          ordered.delete(key, { ifMatch: taken.context }).catch(unlessTaken)
+        )
     const late = new AbortController()
     const timer = setTimeout(() => late.abort(), FETCH_MS)
     for await (const { found } of ordered.watch(key, { signal: late.signal })) if (!found) break
@@ -150,7 +163,8 @@ export class Pages {
     try {
       await inTime(this.#purgeMs, async () => {
         await update(this.#node, `web-cache/purges/${this.#site}`, purgesCode!, { path })
-        while (isAwaited && !isSeen(this.#purges)) await delay(5, undefined, { signal: this.#stopping })
+        while (isAwaited && !isSeen(this.#purges))
+          await delay(5, undefined, { signal: this.#stopping })
       })
     } catch (error) {
       isAwaited = false
@@ -175,19 +189,26 @@ export class Pages {
     while (this.#unannounced.size > 0 && !this.#stopping.aborted) {
       const batch = [...this.#unannounced.entries().take(CHANGES_AT_ONCE)]
       try {
-        await Promise.all(batch.map(([path]) => retried(() => this.#shelves.remove(this.#site + path))))
+        await Promise.all(
+          batch.map(([path]) => retried(() => this.#shelves.remove(this.#site + path)))
+        )
         const pages = batch.map(([path]) => shortHash(path))
         await update(this.#node, `web-cache/changes/${this.#site}`, changesCode!, { pages })
-        for (const [path, at] of batch) if (this.#unannounced.get(path) === at) this.#unannounced.delete(path)
+        for (const [path, at] of batch)
+          if (this.#unannounced.get(path) === at) this.#unannounced.delete(path)
       } catch (error) {
-        console.error(`${this.#site}: other proxies cannot be told of changes: ${(error as Error).message}`)
+        console.error(
+          `${this.#site}: other proxies cannot be told of changes: ${(error as Error).message}`
+        )
         await delay(REST_MS)
       }
     }
   }
 
   async #watchPurges(): Promise<void> {
-    const states = this.#node.watch<Purges>(`web-cache/purges/${this.#site}`, { signal: this.#stopping })
+    const states = this.#node.watch<Purges>(`web-cache/purges/${this.#site}`, {
+      signal: this.#stopping
+    })
     for await (const state of states) {
       if (state.error !== undefined) continue
       this.#purges = listOf(state) ?? this.#purges
@@ -197,7 +218,9 @@ export class Pages {
 
   async #watchChanges(): Promise<void> {
     let seen = 0
-    const states = this.#node.watch<Changes>(`web-cache/changes/${this.#site}`, { signal: this.#stopping })
+    const states = this.#node.watch<Changes>(`web-cache/changes/${this.#site}`, {
+      signal: this.#stopping
+    })
     for await (const state of states) {
       const value = listOf(state)
       if (value === undefined || value.count === seen) continue
@@ -243,7 +266,8 @@ export class Pages {
   #isPurged(copy: Copy, path: string): boolean {
     const { count, all, paths } = this.#purges
     if (copy.purges >= count) return false
-    const hits = ([purged, at]: [string, number]): boolean => copy.purges < at && covers(purged, path)
+    const hits = ([purged, at]: [string, number]): boolean =>
+      copy.purges < at && covers(purged, path)
     if (copy.purges < all || Object.entries(paths).some(hits)) return true
     copy.purges = count
     return false
@@ -256,7 +280,9 @@ export class Pages {
       return await inTime(patienceMs, act)
     } catch (error) {
       if (performance.now() >= this.#restUntil)
-        console.error(`${this.#site}: pages are not shared for a while: ${(error as Error).message}`)
+        console.error(
+          `${this.#site}: pages are not shared for a while: ${(error as Error).message}`
+        )
       this.#restUntil = performance.now() + REST_MS
       return undefined
     }

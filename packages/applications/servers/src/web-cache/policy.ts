@@ -1,5 +1,14 @@
 // Decides from the header fields alone what a shared cache may store, and when it may answer from it (RFC 9111, 5861 and 9213).
-import { dateOf, directives, duration, type Fields, field, only, tokens, without } from './fields.ts'
+import {
+  dateOf,
+  directives,
+  duration,
+  type Fields,
+  field,
+  only,
+  tokens,
+  without
+} from './fields.ts'
 
 /** A response without its body. All proxies share it in this form. */
 export interface Head {
@@ -70,8 +79,10 @@ export class Policy {
     if (control.has('no-store') || control.has('private') || NEVER_STORED.has(status)) return false
     if (this.#varies.includes('*') || field(fields, 'set-cookie') !== undefined) return false
     // Without the site's explicit permission, a request with a cookie is not stored: many sites say nothing about pages that depend on one.
-    const isAllowed = control.has('public') || (this.#explicitMs !== undefined && this.#lifetimeMs > 0)
-    if (!isAllowed && (field(request, 'cookie') !== undefined || !HEURISTIC.has(status))) return false
+    const isAllowed =
+      control.has('public') || (this.#explicitMs !== undefined && this.#lifetimeMs > 0)
+    if (!isAllowed && (field(request, 'cookie') !== undefined || !HEURISTIC.has(status)))
+      return false
     return this.#lifetimeMs > 0 || this.validators().length > 0
   }
 
@@ -110,7 +121,8 @@ export class Policy {
     const staleMs = this.ageMs(now) - this.#lifetimeMs
     if (wishes !== undefined) {
       const asked = directives(wishes)
-      const isTooOld = this.ageMs(now) >= (duration(asked.get('max-age')) ?? Number.POSITIVE_INFINITY)
+      const isTooOld =
+        this.ageMs(now) >= (duration(asked.get('max-age')) ?? Number.POSITIVE_INFINITY)
       const freshMs = duration(asked.get('min-fresh')) ?? Number.NEGATIVE_INFINITY
       if (asked.has('no-cache') || isTooOld || -staleMs < freshMs) return 'revalidate'
     }
@@ -128,27 +140,43 @@ export class Policy {
 
   #mayBeStale(staleMs: number, directive: string, defaultMs: number): boolean {
     const control = this.#control
-    if (['no-cache', 'must-revalidate', 'proxy-revalidate'].some((name) => control.has(name))) return false
+    if (['no-cache', 'must-revalidate', 'proxy-revalidate'].some((name) => control.has(name)))
+      return false
     return staleMs < (duration(control.get(directive)) ?? (control.has('s-maxage') ? 0 : defaultMs))
   }
 
   /** The fields of a request that asks whether the page has changed. */
   validators(): string[] {
-    const [tag, modified] = [field(this.head.fields, 'etag'), field(this.head.fields, 'last-modified')]
-    return [...(tag ? ['If-None-Match', tag] : []), ...(modified ? ['If-Modified-Since', modified] : [])]
+    const [tag, modified] = [
+      field(this.head.fields, 'etag'),
+      field(this.head.fields, 'last-modified')
+    ]
+    return [
+      ...(tag ? ['If-None-Match', tag] : []),
+      ...(modified ? ['If-Modified-Since', modified] : [])
+    ]
   }
 
   /** The policy after a 304. Fields that the 304 does not repeat stay as they were, except the age. */
   confirmedBy({ fields, askedAt, answeredAt }: Head): Policy {
     const updates = without(fields, OF_THE_BODY)
-    const kept = only(this.head.fields, (name) => name !== 'age' && field(updates, name) === undefined)
-    return new Policy({ status: this.head.status, fields: [...kept, ...updates], askedAt, answeredAt })
+    const kept = only(
+      this.head.fields,
+      (name) => name !== 'age' && field(updates, name) === undefined
+    )
+    return new Policy({
+      status: this.head.status,
+      fields: [...kept, ...updates],
+      askedAt,
+      answeredAt
+    })
   }
 }
 
 /** `CDN-Cache-Control` replaces `Cache-Control` and `Expires`, but only if it is a well-formed structured field, without a quoted age: `max-age="60"`. */
 function cdnDirectives(text = ''): Map<string, string> | undefined {
   const member = /^[a-z*][a-z\d_.*-]*(?:=(?:"[^"\\]*"|[\w.*:/?-]+))?$/
-  const isWellFormed = text.split(',').every((one) => member.test(one.trim())) && !/age="/.test(text)
+  const isWellFormed =
+    text.split(',').every((one) => member.test(one.trim())) && !/age="/.test(text)
   return isWellFormed ? directives(text) : undefined
 }

@@ -88,7 +88,8 @@ export class Shelves {
 
   /** Removes all variants of a page. */
   async remove(address: string): Promise<void> {
-    if ((await this.#head(address, address)) !== undefined) await this.#node.delete(this.#headKey(address))
+    if ((await this.#head(address, address)) !== undefined)
+      await this.#node.delete(this.#headKey(address))
   }
 
   /** @param name decides the slot: the address, or the edition and the variant. The slot may hold another page, which counts as none */
@@ -101,7 +102,9 @@ export class Shelves {
   /** Undefined if other pages have replaced some of its pieces. */
   async #body(stored: Stored): Promise<Buffer | undefined> {
     const found = await Promise.all(this.#pieces(stored).map(({ key }) => this.#node.get(key)))
-    const body = Buffer.concat(found.flatMap(({ value }) => (value instanceof Uint8Array ? [value] : [])))
+    const body = Buffer.concat(
+      found.flatMap(({ value }) => (value instanceof Uint8Array ? [value] : []))
+    )
     if (hash('sha256', body) !== stored.digest) return undefined
     this.#shelved.set(body, stored.digest)
     return body
@@ -122,6 +125,9 @@ export class Shelves {
   }
 
   #slot(digest: string, offset: number, share: number, bytes: number): number {
-    return (Number.parseInt(digest.slice(0, 12), 16) + offset) % Math.floor((share * this.#bytes) / bytes)
+    return (
+      (Number.parseInt(digest.slice(0, 12), 16) + offset) %
+      Math.floor((share * this.#bytes) / bytes)
+    )
   }
 }

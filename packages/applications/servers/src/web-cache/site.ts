@@ -1,5 +1,11 @@
 // The web cache's client for a site's origin server, the web server behind the cache. Requests, responses and WebSockets pass through as streams.
-import { Agent, type ClientRequest, type IncomingMessage, request, type ServerResponse } from 'node:http'
+import {
+  Agent,
+  type ClientRequest,
+  type IncomingMessage,
+  request,
+  type ServerResponse
+} from 'node:http'
 import { Agent as TlsAgent } from 'node:https'
 import { type Duplex, pipeline } from 'node:stream'
 import { forwardedFor, protocolOf } from '../common/forwarded.ts'
@@ -23,7 +29,13 @@ export class Site {
   readonly name: string
   /** The origin's host name or address. */
   readonly host: string
-  readonly #target: { protocol: string; hostname: string; port: string; agent: Agent; timeout: number }
+  readonly #target: {
+    protocol: string
+    hostname: string
+    port: string
+    agent: Agent
+    timeout: number
+  }
 
   /** @param timeoutMs how long the site may be silent before its response */
   constructor(name: string, origin: URL, timeoutMs: number) {
@@ -31,7 +43,8 @@ export class Site {
     const { protocol, hostname, port } = origin
     this.host = hostname.replaceAll(/^\[|\]$/g, '')
     const options = { keepAlive: true, timeout: IDLE_MS }
-    const agent = protocol === 'https:' ? new TlsAgent({ ...options, servername: name }) : new Agent(options)
+    const agent =
+      protocol === 'https:' ? new TlsAgent({ ...options, servername: name }) : new Agent(options)
     this.#target = { protocol, hostname: this.host, port, agent, timeout: timeoutMs }
   }
 
@@ -64,7 +77,8 @@ export class Site {
         isAnswered = true
         body.socket.setTimeout(Math.max(BODY_MS, this.#target.timeout))
         const [fields, answeredAt] = [endToEnd(body.rawHeaders), Date.now()]
-        if (field(fields, 'date') === undefined) fields.push('Date', new Date(answeredAt).toUTCString())
+        if (field(fields, 'date') === undefined)
+          fields.push('Date', new Date(answeredAt).toUTCString())
         resolve({ head: { status: body.statusCode!, fields, askedAt, answeredAt }, body })
       })
       asking.on('timeout', () =>
@@ -73,7 +87,8 @@ export class Site {
       // After the response has begun, its body reports the error.
       asking.on('error', (error: NodeJS.ErrnoException) => {
         // The site may have closed an idle connection just as it was used again.
-        const isRace = asking.reusedSocket && error.code === 'ECONNRESET' && !isAnswered && !client?.destroyed
+        const isRace =
+          asking.reusedSocket && error.code === 'ECONNRESET' && !isAnswered && !client?.destroyed
         if (isRace && source === undefined && /^(?:GET|HEAD)$/.test(method))
           resolve(this.ask(method, path, fields, client, isAlone))
         else reject(error)
@@ -113,9 +128,14 @@ export class Site {
 }
 
 /** The fields of a request, with the protocol that its client has used. That selects a variant, so HTTPS never gets the redirect for HTTP. */
-export function withProtocol(incoming: IncomingMessage, fields: Fields = incoming.rawHeaders): Fields {
+export function withProtocol(
+  incoming: IncomingMessage,
+  fields: Fields = incoming.rawHeaders
+): Fields {
   const others =
-    incoming.headers['x-forwarded-proto'] === undefined ? fields : without(fields, /^x-forwarded-proto$/)
+    incoming.headers['x-forwarded-proto'] === undefined
+      ? fields
+      : without(fields, /^x-forwarded-proto$/)
   return [...others, 'X-Forwarded-Proto', protocolOf(incoming)]
 }
 
@@ -133,7 +153,11 @@ function relayInterim(asking: ClientRequest, client: ServerResponse): void {
 /** Sends the site's head to the client. @param how for `Cache-Status` (RFC 9211) */
 export function relayHead({ head, body }: Answer, client: ServerResponse, how: string): void {
   try {
-    client.writeHead(head.status, body.statusMessage, [...head.fields, 'Cache-Status', `halley; ${how}`])
+    client.writeHead(head.status, body.statusMessage, [
+      ...head.fields,
+      'Cache-Status',
+      `halley; ${how}`
+    ])
   } catch (error) {
     // Node.js reads some heads that it refuses to write.
     body.destroy()
@@ -160,7 +184,9 @@ export function relayBody(body: IncomingMessage, client: ServerResponse): void {
 
 /** Answers a request to upgrade with an error. */
 export function refuse(client: Duplex, status: number, reason: string): void {
-  client.end(headOf(status, reason, ['Connection', 'close', 'Content-Length', '0']), () => client.destroy())
+  client.end(headOf(status, reason, ['Connection', 'close', 'Content-Length', '0']), () =>
+    client.destroy()
+  )
 }
 
 function headOf(status: number, reason = '', fields: Fields = []): string {

@@ -84,7 +84,8 @@ export class WebCache {
     const { url: path = '', headers } = client.req
     const use = copy.policy.use(headers['cache-control'], Date.now())
     if (use === 'revalidate') return false
-    if (use !== 'fresh') this.#refresh({ path, request: this.#site.fieldsOf(client.req), stale: copy })
+    if (use !== 'fresh')
+      this.#refresh({ path, request: this.#site.fieldsOf(client.req), stale: copy })
     copy.send(client.req, client, use === 'fresh' ? 'hit' : 'hit; fwd=stale')
     return true
   }
@@ -109,7 +110,8 @@ export class WebCache {
       if (waits > 0 && this.#serves(known, client)) return
       if (this.#needsOwnRequest(path, known)) return this.#fetch(fetch(known))
       const other = this.#fetching.get(path)
-      if (other === undefined) return this.#inTurn(path, fields, (copy) => this.#serves(copy, client), fetch)
+      if (other === undefined)
+        return this.#inTurn(path, fields, (copy) => this.#serves(copy, client), fetch)
       // The first wait may have been for another variant.
       if (waits === 2 || performance.now() >= until) return this.#fetch(fetch(known))
       // If the wait times out, the next round fetches the page.
@@ -185,11 +187,14 @@ export class WebCache {
     }
     const isConfirmed = head.status === 304 && stale !== undefined && !isVerbatim
     const policy = isConfirmed ? stale.policy.confirmedBy(head) : new Policy(head)
-    const copyOf = (bytes: Buffer) => new Copy(policy, bytes, policy.variantOf(request), since.purges)
+    const copyOf = (bytes: Buffer) =>
+      new Copy(policy, bytes, policy.variantOf(request), since.purges)
     if (isConfirmed) {
       body.resume()
       const copy = copyOf(stale.body)
-      const kept = policy.isStorable(request) ? this.#keep(path, copy, since) : this.#drop(path, stale)
+      const kept = policy.isStorable(request)
+        ? this.#keep(path, copy, since)
+        : this.#drop(path, stale)
       onKnown()
       const cookies = only(head.fields, (name) => name === 'set-cookie')
       if (client) copy.send(client.req, client, 'fwd=stale; fwd-status=304', cookies)
@@ -271,7 +276,8 @@ export class WebCache {
       this.#pages.changed(path)
       for (const name of ['location', 'content-location']) {
         const target = field(answer.head.fields, name)
-        const url = target === undefined ? null : URL.parse(target, `http://${this.#site.name}${path}`)
+        const url =
+          target === undefined ? null : URL.parse(target, `http://${this.#site.name}${path}`)
         if (url?.hostname === this.#site.name) this.#pages.changed(url.pathname + url.search)
       }
     }

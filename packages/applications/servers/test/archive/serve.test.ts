@@ -38,7 +38,8 @@ test('a repository as restic uses it', async (t) => {
 
   assert.equal(await status('HEAD', '/backups/config'), 404)
   assert.equal(await status('POST', path, pack), 404, 'there is no repository yet')
-  for (let time = 0; time < 2; time++) assert.equal(await status('POST', '/backups/?create=true'), 200)
+  for (let time = 0; time < 2; time++)
+    assert.equal(await status('POST', '/backups/?create=true'), 200)
   assert.equal(await status('POST', '/backups/config', Buffer.from('config')), 200)
   assert.equal(await (await ask('GET', '/backups/config')).text(), 'config')
 
@@ -74,7 +75,11 @@ test('a repository as restic uses it', async (t) => {
       ['POST', '/backups/?create=true'],
       ['DELETE', '/backups/']
     ] as const)
-      assert.equal(await status(method, what, undefined, {}, user), 401, `${method} ${what} by ${user}`)
+      assert.equal(
+        await status(method, what, undefined, {}, user),
+        401,
+        `${method} ${what} by ${user}`
+      )
 
   assert.equal(await status('POST', path, Buffer.from('other')), 403, 'the file is there')
   assert.equal(await status('POST', '/backups/config', Buffer.from('other')), 403)
@@ -91,10 +96,22 @@ test('a repository as restic uses it', async (t) => {
   assert.equal(await status('DELETE', '/backups/'), 200)
   assert.equal(await status('GET', '/backups/data/'), 404)
 
-  const odd = ['/', '/data/', '/data/data/', '/config/', '/ann/keys/', `/${name}/`, '/K%C3%BCche%201/']
+  const odd = [
+    '/',
+    '/data/',
+    '/data/data/',
+    '/config/',
+    '/ann/keys/',
+    `/${name}/`,
+    '/K%C3%BCche%201/'
+  ]
   for (const repository of odd) {
     assert.equal(await status('POST', `${repository}?create=true`), 200, repository)
-    assert.equal(await status('POST', `${repository}config`, Buffer.from(repository)), 200, repository)
+    assert.equal(
+      await status('POST', `${repository}config`, Buffer.from(repository)),
+      200,
+      repository
+    )
     assert.equal(await status('POST', `${repository}data/${name}`, pack), 200, repository)
   }
   for (const repository of odd) {
@@ -116,7 +133,8 @@ test('a machine that only appends deletes nothing but locks', async (t) => {
     assert.equal((await ask('POST', `/safe/${type}/${name}`, content)).status, 200)
     assert.equal((await ask('DELETE', `/safe/${type}/${name}`)).status, status)
   }
-  for (const path of ['/safe/', '/safe/locks/']) assert.equal((await ask('DELETE', path)).status, 403)
+  for (const path of ['/safe/', '/safe/locks/'])
+    assert.equal((await ask('DELETE', path)).status, 403)
   assert.equal((await ask('DELETE', `/${name}`)).status, 403)
 })
 
@@ -126,7 +144,11 @@ test('a machine that only appends accepts the same file again, even while the fi
   await ask('POST', '/safe/?create=true')
   for (const path of ['/safe/config', `/safe/data/${hashOf(content)}`]) {
     const post = async (body = content) => (await ask('POST', path, body)).status
-    const statuses = [...(await Promise.all([post(), post()])), await post(), await post(randomBytes(9))]
+    const statuses = [
+      ...(await Promise.all([post(), post()])),
+      await post(),
+      await post(randomBytes(9))
+    ]
     assert.deepEqual(statuses, [200, 200, 200, 403])
     assert.deepEqual(Buffer.from(await (await ask('GET', path)).arrayBuffer()), content)
   }
@@ -149,9 +171,16 @@ test('files for curl', async (t) => {
   )
   const again = await ask('GET', `/${hash}`, undefined, { 'if-none-match': `"${hash}"` })
   assert.deepEqual([again.status, again.headers.get('etag')], [304, `"${hash}"`])
-  assert.equal((await ask('PUT', '/x', content, { 'content-range': 'bytes 5-9/10' })).status, 400, 'a part')
+  assert.equal(
+    (await ask('PUT', '/x', content, { 'content-range': 'bytes 5-9/10' })).status,
+    400,
+    'a part'
+  )
   assert.equal((await ask('PUT', `/${'0'.repeat(64)}`, content)).status, 400)
-  assert.equal((await ask('PUT', '/x', content, { origin: 'http://elsewhere.example' })).status, 403)
+  assert.equal(
+    (await ask('PUT', '/x', content, { origin: 'http://elsewhere.example' })).status,
+    403
+  )
   assert.equal((await ask('DELETE', `/${hash}`, undefined, {}, 'eve:secret')).status, 401)
   assert.equal((await ask('DELETE', `/${hash}`)).status, 200)
   assert.equal((await ask('HEAD', `/${hash}`)).status, 200, 'bob still has it')
@@ -159,7 +188,8 @@ test('files for curl', async (t) => {
   assert.equal((await ask('GET', `/${hash}`)).status, 404)
   assert.equal((await ask('GET', '/')).headers.get('content-type'), 'text/html; charset=utf-8')
 
-  const upload = (headers: Record<string, string | number>) => request(`${url}/x`, { method: 'PUT', headers })
+  const upload = (headers: Record<string, string | number>) =>
+    request(`${url}/x`, { method: 'PUT', headers })
   const tooLarge = upload({ 'content-length': 1e12, expect: '100-continue' })
   tooLarge.flushHeaders()
   const [refused] = await once(tooLarge, 'response')
@@ -179,9 +209,13 @@ test('a download whose piece is lost breaks off, and the log names the piece', a
   const stored = await fetch(`${url}/file`, { method: 'PUT', body: Buffer.alloc(2_500_000) })
   const keys = await (await fetch(new URL('/v1/keys', http))).text()
   const [piece = ''] = /archive\/piece\/[-\w]+\/1/.exec(keys) ?? []
-  const deleted = await fetch(new URL(`/v1/objects/${encodeURIComponent(piece)}`, http), { method: 'DELETE' })
+  const deleted = await fetch(new URL(`/v1/objects/${encodeURIComponent(piece)}`, http), {
+    method: 'DELETE'
+  })
   assert.equal(deleted.status, 200)
-  const download = await fetch(stored.headers.get('location')!, { signal: AbortSignal.timeout(60_000) })
+  const download = await fetch(stored.headers.get('location')!, {
+    signal: AbortSignal.timeout(60_000)
+  })
   await assert.rejects(download.arrayBuffer(), /terminated/)
   await until(() => /piece 1 of \S+ cannot be found/.test(program.err))
 })

@@ -48,7 +48,8 @@ test('pieces for which there is no room get another key, and are read and delete
     get: node!.get,
     delete: node!.delete,
     set: async (key: string, value: unknown, options?: SetOptions) => {
-      if (/\/[13]$/.test(key) && keys.push(key) <= 3) throw new HalleyError('STORAGE_EXCEEDED', 'full')
+      if (/\/[13]$/.test(key) && keys.push(key) <= 3)
+        throw new HalleyError('STORAGE_EXCEEDED', 'full')
       return node!.set(key, value as Uint8Array, options)
     }
   })
@@ -72,7 +73,10 @@ test('an upload that breaks off leaves no pieces', async () => {
     throw new Error('the client has gone')
   }
   await assert.rejects(new Archive({ ...node, set }).write(broken()), /has gone/)
-  assert.deepEqual(await Promise.all(keys.map(async (key) => (await node.get(key)).found)), [false, false])
+  assert.deepEqual(await Promise.all(keys.map(async (key) => (await node.get(key)).found)), [
+    false,
+    false
+  ])
 })
 
 test('only the owner uses a repository, and of two uploads with one name, one stays', async () => {
@@ -88,7 +92,10 @@ test('only the owner uses a repository, and of two uploads with one name, one st
   await mine.create()
   const write = async () => (await archive!.write(chunksOf(randomBytes(10)))).upload
   const uploads = [await write(), await write()] as const
-  const added = await Promise.allSettled([mine.add('data/x', uploads[0]), other.add('data/x', uploads[1])])
+  const added = await Promise.allSettled([
+    mine.add('data/x', uploads[0]),
+    other.add('data/x', uploads[1])
+  ])
   const exist = () => Promise.all(uploads.map((upload) => archive!.exists(upload)))
   assert.deepEqual((await exist()).toSorted(), [false, true])
   assert.deepEqual(
@@ -102,7 +109,9 @@ test('only the owner uses a repository, and of two uploads with one name, one st
     () => names(stranger)
   ])
     await assert.rejects(act(), { code: 'NOT_OWNER' })
-  await assert.rejects(network.nodes[0]!.ordered.delete('archive-repository//a/'), { code: 'REFUSED' })
+  await assert.rejects(network.nodes[0]!.ordered.delete('archive-repository//a/'), {
+    code: 'REFUSED'
+  })
   await other.delete()
   assert.deepEqual(await exist(), [false, false])
   await stranger.create()

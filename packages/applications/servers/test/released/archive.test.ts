@@ -12,14 +12,18 @@ const OWNER = createHash('sha256').update('secret').digest('hex')
 test('the folders of earlier versions open, also at two machines at once and after a machine has stopped halfway', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   const node = network.nodes[0]!
-  const code = 'export default { onDelete({ payload }) { return comet.hash(payload) === this.owner } }'
+  const code =
+    'export default { onDelete({ payload }) { return comet.hash(payload) === this.owner } }'
   const folder = (key: string, files: Record<string, string>) =>
     node.put(`archive/${key}`, { code, value: { owner: OWNER, files, removed: {}, madeAt: 1 } })
   const packs = ['00', '7f', 'a0', 'ff'].map((shard) =>
     Array.from({ length: 200 }, (_, at) => shard + String(at).padStart(62, '0'))
   )
   for (const some of packs)
-    await folder(`data/${some[0]?.slice(0, 2)}/old/`, Object.fromEntries(some.map((name) => [name, 'p.0.0'])))
+    await folder(
+      `data/${some[0]?.slice(0, 2)}/old/`,
+      Object.fromEntries(some.map((name) => [name, 'p.0.0']))
+    )
   await folder('keys/b/old/', { b1: 'k.0.0' })
   await folder('config//old/', { config: 'c.0.0' })
   await folder('file/hash', { hash: 'f.0.0' })
@@ -37,7 +41,9 @@ test('the folders of earlier versions open, also at two machines at once and aft
   assert.deepEqual(await names(first), packs.flat())
   assert.deepEqual([await names(second, 'keys/'), await second.find('config')], [['b1'], 'c.0.0'])
   await first.delete()
-  await assert.rejects((await catalogs[2]!.open('old/', 'secret')).find('config'), { code: 'NOT_FOUND' })
+  await assert.rejects((await catalogs[2]!.open('old/', 'secret')).find('config'), {
+    code: 'NOT_FOUND'
+  })
 
   const [catalog] = catalogs
   assert.equal(await catalog!.find('hash'), 'f.0.0')

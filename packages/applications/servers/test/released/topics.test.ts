@@ -16,15 +16,25 @@ test('the messages that earlier versions have stored or scheduled are there once
   await node.put('topics/shelf/1', {
     value: { entries: entries.slice(0, 1), shelves: ['topics/shelf/expired'] }
   })
-  await node.put('topics/shelf/2', { value: { entries: entries.slice(1, 2), shelves: ['topics/shelf/1'] } })
-  for (const drawn of 'cef') await node.put(`topics/later/news/${drawn.repeat(8)}`, { value: drawn })
-  const later = [...'ef'].map((name) => ({ at: network.time + 60_000, drawn: name.repeat(8), name }))
+  await node.put('topics/shelf/2', {
+    value: { entries: entries.slice(1, 2), shelves: ['topics/shelf/1'] }
+  })
+  for (const drawn of 'cef')
+    await node.put(`topics/later/news/${drawn.repeat(8)}`, { value: drawn })
+  const later = [...'ef'].map((name) => ({
+    at: network.time + 60_000,
+    drawn: name.repeat(8),
+    name
+  }))
   await node.put('topics/topic/news', {
     code: 'export default { onUpdate({ cancel }) { this.later = this.later.filter(({ name }) => name !== cancel) } }',
     value: { entries: entries.slice(2), shelves: ['topics/shelf/2'], later }
   })
   const [first, second, third] = topicsOf(network)
-  const [all, since] = await Promise.all([read(t, first!, 'all'), read(t, second!, [entries[1]!.id])])
+  const [all, since] = await Promise.all([
+    read(t, first!, 'all'),
+    read(t, second!, [entries[1]!.id])
+  ])
   assert.deepEqual(
     all.ids,
     entries.map(({ id }) => id)

@@ -15,12 +15,16 @@ test('a link takes only authentic frames, and a replayed greeting does not diver
   const got: string[] = []
   const port = new Link(links, (body) => got.push(`${body}`))
   const listener = new Link(links, () => {}, port.offer().key)
-  const [honest, thief] = [1, 2].map((port) => ({ address: '127.0.0.1', port })) as [Address, Address]
+  const [honest, thief] = [1, 2].map((port) => ({ address: '127.0.0.1', port })) as [
+    Address,
+    Address
+  ]
   listener.greet(port.offer())
   for (const [at, end] of [port, listener, port].entries()) end.take(sent[at]![0], honest)
   assert.deepEqual([port.reached, listener.reached], [1, 1])
 
-  for (const [frame] of sent.splice(0)) links.ends.get(frame.toString('hex', 0, 6))!.take(frame, thief)
+  for (const [frame] of sent.splice(0))
+    links.ends.get(frame.toString('hex', 0, 6))!.take(frame, thief)
   port.send(Buffer.from('secret'))
   assert.deepEqual(
     sent.map(([frame, { port }]) => [frame.includes('secret'), port]),
@@ -59,7 +63,11 @@ test('ends that cannot reach each other meet at a relay, which forwards for nobo
   }
   const got: string[] = []
   const port = new Link(here, (body) => got.push(`${body}`))
-  const listener = new Link(there, (body) => listener.send(body, Buffer.from('!')), port.offer().key)
+  const listener = new Link(
+    there,
+    (body) => listener.send(body, Buffer.from('!')),
+    port.offer().key
+  )
   listener.greet(port.offer())
   port.register({ ...relay.offer(), key: new Uint8Array(32) })
   assert.deepEqual([port.needsRelay(1), port.offer().relay, relay.reached], [true, undefined, 0])
@@ -81,7 +89,11 @@ function endOfLink() {
   const sent: Buffer[] = []
   const got: Buffer[] = []
   const reach = { addresses: ['127.0.0.1'], port: 1 }
-  const links = { ends: new Map(), reach, send: (frame: Buffer) => sent.push(frame) } as unknown as Links
+  const links = {
+    ends: new Map(),
+    reach,
+    send: (frame: Buffer) => sent.push(frame)
+  } as unknown as Links
   const end = new Link(links, (body) => got.push(body))
   const { id, key } = end.offer()
   const from = { address: '127.0.0.1', port: 1 }

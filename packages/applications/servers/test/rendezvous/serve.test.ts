@@ -18,7 +18,11 @@ const as = (user: string) => ({ authorization: `Basic ${btoa(user)}` })
 const asker =
   (url: string) =>
   async (method: string, path: string, body?: string, headers = {}) => {
-    const answer = await fetch(url + path, { method, headers, ...(body === undefined ? {} : { body }) })
+    const answer = await fetch(url + path, {
+      method,
+      headers,
+      ...(body === undefined ? {} : { body })
+    })
     return `${answer.status} ${(await answer.text()).trim()}`
   }
 
@@ -39,13 +43,18 @@ test('a webhook reaches a server and a reader, and a name belongs to whoever lis
   assert.match(await ask('POST', '/hook', 'nobody hears it'), /^404/)
   const got: string[] = []
   const server = createServer(async (request: IncomingMessage, response) => {
-    got.push(`${request.method} ${request.url} ${request.headers['content-type']} ${await text(request)}`)
+    got.push(
+      `${request.method} ${request.url} ${request.headers['content-type']} ${await text(request)}`
+    )
     response.end()
   }).listen(0, '127.0.0.1')
   await once(server, 'listening')
   t.after(() => server.close().closeAllConnections())
   const { port } = server.address() as AddressInfo
-  assert.equal(await ask('PUT', `/hook?to=http:${port}/build`, undefined, as('ann:secret')), '200 added')
+  assert.equal(
+    await ask('PUT', `/hook?to=http:${port}/build`, undefined, as('ann:secret')),
+    '200 added'
+  )
   assert.match(await ask('PUT', `/hook?to=http:${port}`, undefined, as('ann:guess')), /^403/)
   assert.match(await ask('GET', '/hook'), /^403/)
 
@@ -57,7 +66,10 @@ test('a webhook reaches a server and a reader, and a name belongs to whoever lis
   await until(() => got.length > 0)
   assert.deepEqual(got, ['POST /build application/json {"done":true}'])
   assert.match(await ask('DELETE', `/hook?to=http:${port}/build`), /^403/)
-  assert.equal(await ask('DELETE', `/hook?to=http:${port}/build`, undefined, as('ann:secret')), '200 removed')
+  assert.equal(
+    await ask('DELETE', `/hook?to=http:${port}/build`, undefined, as('ann:secret')),
+    '200 removed'
+  )
 })
 
 test('a webhook is accepted only once the program has it, with its headers and query', async (t) => {
@@ -88,7 +100,10 @@ test('a webhook is accepted only once the program has it, with its headers and q
   const accepted = letters.filter((_, at) => answers[at]!.startsWith('202'))
   assert.ok(accepted.length > 2, 'more than the object has room for')
   for (const letter of accepted)
-    assert.ok(got.includes(`/in?own=1&token=%20 ${letter} ${BYTES} ${letter}`), `${letter} in ${got}`)
+    assert.ok(
+      got.includes(`/in?own=1&token=%20 ${letter} ${BYTES} ${letter}`),
+      `${letter} in ${got}`
+    )
   assert.equal(new Set(got).size, got.length)
   assert.equal(await ask('POST', '/hook', 'fail'), '502 the program answered 500')
   server.close().closeAllConnections()

@@ -17,7 +17,8 @@ test('a packet reaches all that listen at any node, and continues to the longest
   const listen = async (at: number, name: string) => {
     const packets = await all[at]!.listen(name, '', ended.signal)
     void (async () => {
-      for await (const { data } of packets) heard.push(`${name} ${at}: ${new TextDecoder().decode(data)}`)
+      for await (const { data } of packets)
+        heard.push(`${name} ${at}: ${new TextDecoder().decode(data)}`)
     })()
   }
   for (const [at, name] of [

@@ -2,7 +2,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { LARGEST, Message, parametersOf, readMessage, readUri, uriOf } from '../../src/telephone/message.ts'
+import {
+  LARGEST,
+  Message,
+  parametersOf,
+  readMessage,
+  readUri,
+  uriOf
+} from '../../src/telephone/message.ts'
 
 const numRuns = Number(process.env.TELEPHONE_CASES ?? 500)
 const seed = process.env.TELEPHONE_CASES === undefined ? 7 : Date.now()
@@ -19,7 +26,8 @@ L: 3
 
 abc`
 
-const read = (text: string, isDatagram = true) => readMessage(Buffer.from(text, 'latin1'), isDatagram)
+const read = (text: string, isDatagram = true) =>
+  readMessage(Buffer.from(text, 'latin1'), isDatagram)
 
 test('compact header names, folded lines and lists are parsed', () => {
   const { message } = read(INVITE)!
@@ -55,12 +63,19 @@ test('a serialised message parses back unchanged', async () => {
         )
         sent.set('Call-ID', text).set('CSeq', '7 INVITE').set(`X-${name}`, text)
         const bytes = sent.toBytes()
-        const again = readMessage(Buffer.concat([bytes, Buffer.from(isDatagram ? '' : 'NEXT')]), isDatagram)
+        const again = readMessage(
+          Buffer.concat([bytes, Buffer.from(isDatagram ? '' : 'NEXT')]),
+          isDatagram
+        )
         assert.equal(again?.length, bytes.length)
         assert.deepEqual(again.message.toBytes(), bytes)
         assert.equal(again.message.get(`x-${name}`), text)
         for (let end = 0; end < bytes.length; end += 13)
-          assert.equal(readMessage(bytes.subarray(0, end), false), undefined, 'a part is not whole yet')
+          assert.equal(
+            readMessage(bytes.subarray(0, end), false),
+            undefined,
+            'a part is not whole yet'
+          )
       }
     ),
     { numRuns, seed }
@@ -135,7 +150,11 @@ test('malformed requests get the status that SIP specifies', () => {
     ['Call-ID: 42', 'Call-ID: 4\0', 400, 'Bad Header Call-ID']
   ] as const) {
     const isDatagram = status !== 513
-    assert.deepEqual(read(INVITE.replace(from, to), isDatagram)?.message.fault, [status, reason], to)
+    assert.deepEqual(
+      read(INVITE.replace(from, to), isDatagram)?.message.fault,
+      [status, reason],
+      to
+    )
   }
   for (const text of ['', 'GET / HTTP/1.1\r\n\r\n', INVITE.replace('v: ', 'w: ')])
     assert.throws(() => read(text), Error, text)

@@ -119,7 +119,13 @@ class Phone {
 
 const md5 = (text: string) => createHash('md5').update(text).digest('hex')
 
-function proofOf(challenge: string, method: string, name: string, password: string, nc = '00000001'): string {
+function proofOf(
+  challenge: string,
+  method: string,
+  name: string,
+  password: string,
+  nc = '00000001'
+): string {
   const [, nonce = ''] = /nonce="([^"]+)"/.exec(challenge) ?? []
   const [secret, what] = [md5(`${name}:halley:${password}`), md5(`${method}:sip:home`)]
   const response = md5(`${secret}:${nonce}:${nc}:c:auth:${what}`)
@@ -232,7 +238,10 @@ test('only a user with the password registers and calls under the name', async (
     const headers = { authorization: `Basic ${btoa(user)}` }
     return (await fetch(url, { method: 'PUT', headers, body })).status
   }
-  assert.deepEqual([await set('ann:old'), await set('ann:new'), await set('ann:old', 'new')], [200, 401, 200])
+  assert.deepEqual(
+    [await set('ann:old'), await set('ann:new'), await set('ann:old', 'new')],
+    [200, 401, 200]
+  )
   assert.deepEqual([await set('ann:'), await set('a b:c')], [400, 400])
 
   const [ann, bob] = [await Phone.udp(t, url, 'ann'), await Phone.udp(t, url, 'bob')]
@@ -248,7 +257,10 @@ test('only a user with the password registers and calls under the name', async (
   await bob.register()
   ann.ask('INVITE', 'sip:bob@home')
   const needed = (await ann.gets(407)).get('Proxy-Authenticate')
-  ann.ask('INVITE', 'sip:bob@home', ['Proxy-Authorization', proofOf(needed, 'INVITE', 'ann', 'new')])
+  ann.ask('INVITE', 'sip:bob@home', [
+    'Proxy-Authorization',
+    proofOf(needed, 'INVITE', 'ann', 'new')
+  ])
   assert.equal((await bob.gets('INVITE')).get('Proxy-Authorization'), '')
 })
 
@@ -277,7 +289,8 @@ test('requests that are wrong or not allowed get the answer of SIP', async (t) =
     ann.ask(method, uri, ...headers)
     await ann.gets(status)
   }
-  for (const nonsense of ['nonsense', '\r\n\r\n', 'INVITE sip:bob@home SIP/2.0\r\n\r\n']) ann.send(nonsense)
+  for (const nonsense of ['nonsense', '\r\n\r\n', 'INVITE sip:bob@home SIP/2.0\r\n\r\n'])
+    ann.send(nonsense)
 
   // A phone that echoes whatever it gets.
   await ann.register()
@@ -307,7 +320,10 @@ test('with a list of users, only these register and call, with the passwords of 
     const to: [string, string] = ['To', `<sip:${name}@home>`]
     phone.ask('REGISTER', 'sip:home', to)
     const challenge = (await phone.gets(401)).get('WWW-Authenticate')
-    phone.ask('REGISTER', 'sip:home', to, ['Authorization', proofOf(challenge, 'REGISTER', name, password)])
+    phone.ask('REGISTER', 'sip:home', to, [
+      'Authorization',
+      proofOf(challenge, 'REGISTER', name, password)
+    ])
     await phone.gets(status)
     return phone
   }
@@ -319,7 +335,8 @@ test('with a list of users, only these register and call, with the passwords of 
   await register('ann', 'guess', 401)
   for (const user of ['eve:mine', 'ann:one'])
     assert.equal(
-      (await fetch(url, { method: 'PUT', headers: { authorization: `Basic ${btoa(user)}` } })).status,
+      (await fetch(url, { method: 'PUT', headers: { authorization: `Basic ${btoa(user)}` } }))
+        .status,
       403
     )
   eve.ask('MESSAGE', 'sip:ann@home')
@@ -327,7 +344,12 @@ test('with a list of users, only these register and call, with the passwords of 
   const write = async (name: string, password: string) => {
     const phone = await Phone.udp(t, url, name)
     phone.ask('MESSAGE', 'sip:ann@home')
-    const proof = proofOf((await phone.gets(407)).get('Proxy-Authenticate'), 'MESSAGE', name, password)
+    const proof = proofOf(
+      (await phone.gets(407)).get('Proxy-Authenticate'),
+      'MESSAGE',
+      name,
+      password
+    )
     phone.ask(
       'MESSAGE',
       'sip:ann@home',
@@ -398,7 +420,9 @@ test('a call between two machines and two protocols may ring for long, and survi
   }, 'a message through a flow from before the restart')
 })
 
-test('over TLS, a sips: call reaches only the phones that have TLS too', { skip: NO_OPENSSL }, async (t) => {
+test('over TLS, a sips: call reaches only the phones that have TLS too', {
+  skip: NO_OPENSSL
+}, async (t) => {
   const { cert, key } = certify(t)
   const tls = ['--tls-cert', cert, '--tls-key', key, '--name', 'Localhost']
   const { url } = await serveGuarded(t, 'telephone', 'write *', ...tls)
@@ -434,7 +458,10 @@ test('phones that register in the same instant all succeed, as old and odd ones 
   const phones = await Promise.all(names.map((name) => Phone.tcp(t, url, name)))
   await Promise.all(
     phones.map(async (phone) =>
-      phone.register(['Authorization', proofOf(await challenged(phone), 'REGISTER', phone.name, 'pw')])
+      phone.register([
+        'Authorization',
+        proofOf(await challenged(phone), 'REGISTER', phone.name, 'pw')
+      ])
     )
   )
 
@@ -475,7 +502,16 @@ test('a sips: call passes between two machines only if they trust each other', {
   const programs = new Programs()
   t.after(() => programs.stop('SIGTERM'))
   const start = async (trusted: string | undefined, ...args: readonly string[]) => {
-    const node = ['--data', temporaryFolder(t), '--http', '127.0.0.1:0', '--workers', '1', '--json', ...args]
+    const node = [
+      '--data',
+      temporaryFolder(t),
+      '--http',
+      '127.0.0.1:0',
+      '--workers',
+      '1',
+      '--json',
+      ...args
+    ]
     const words = [
       'serve',
       'telephone',
@@ -495,7 +531,10 @@ test('a sips: call passes between two machines only if they trust each other', {
   const trusting = await start(cert)
   const wary = await start(undefined, '--bootstrap', trusting.address)
   const ca = readFileSync(cert)
-  const [ann, bob] = [await Phone.tcp(t, trusting.url, 'ann', ca), await Phone.tcp(t, wary.url, 'bob', ca)]
+  const [ann, bob] = [
+    await Phone.tcp(t, trusting.url, 'ann', ca),
+    await Phone.tcp(t, wary.url, 'bob', ca)
+  ]
   await Promise.all([ann.register(), bob.register()])
 
   bob.ask('INVITE', 'sips:ann@home')
@@ -538,7 +577,11 @@ test('beyond 5,000 waiting registrations, phones are told when to come back, and
   server.listen({ port: await freePort(), host: '127.0.0.1', signal: stopping.signal })
   t.after(() => stopping.abort())
   await telephone.listening
-  const phone = await Phone.tcp(t, `http://127.0.0.1:${(server.address() as AddressInfo).port}`, 'ann')
+  const phone = await Phone.tcp(
+    t,
+    `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    'ann'
+  )
   const register = () => phone.ask('REGISTER', 'sip:home', ['To', '<sip:ann@home>'])
   // 32 are being stored.
   const requests = Array.from({ length: 32 + 5_000 + 1 }, register)

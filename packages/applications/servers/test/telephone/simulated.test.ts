@@ -49,7 +49,9 @@ test('a user whom two releases have created apart has the password and the phone
 test('registrations end, and a late request changes nothing', async () => {
   await using network = await createTestNetwork()
   const users = new Users(network.nodes[0]!)
-  await users.change('ann', { contacts: { home: contact('home', 60_000, 7), car: contact('car', 600_000) } })
+  await users.change('ann', {
+    contacts: { home: contact('home', 60_000, 7), car: contact('car', 600_000) }
+  })
   const late = await users.change('ann', { contacts: { home: contact('home', 0, 6) } })
   assert.deepEqual(Object.keys(late!), ['home', 'car'])
   await network.advance('2m')
@@ -73,6 +75,8 @@ test('a phone that keeps coming back at new ports pushes out its oldest registra
   const users = new Users(network.nodes[0]!)
   for (let time = 0; time < 20; time++)
     await users.change('ann', { contacts: { [time]: contact(`${time}`, 600_000 + time) } })
-  const contacts = Object.keys((await users.change('ann', { contacts: { new: contact('new', 60_000) } }))!)
+  const contacts = Object.keys(
+    (await users.change('ann', { contacts: { new: contact('new', 60_000) } }))!
+  )
   assert.deepEqual([contacts.length, contacts[0], contacts.at(-1)], [20, '1', 'new'])
 })

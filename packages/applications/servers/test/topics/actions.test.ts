@@ -10,7 +10,8 @@ const textOf = (...parts: string[]) => fc.string({ unit: fc.constantFrom(...part
 
 test('any text in quotes stays as it is', async () => {
   const texts = textOf(...',;=\'" \nü.a', '\\a')
-  const quoted = (text: string, quote: string) => quote + text.replaceAll(quote, `\\${quote}`) + quote
+  const quoted = (text: string, quote: string) =>
+    quote + text.replaceAll(quote, `\\${quote}`) + quote
   await fc.assert(
     fc.property(texts, texts, fc.constantFrom('"', "'"), (label, value, quote) => {
       const one = `Copy, ${quoted(label, quote)} , value=${quoted(value, quote)}`
@@ -25,7 +26,17 @@ test('any text in quotes stays as it is', async () => {
 })
 
 test('any other text gives buttons with a label, or an error that says what is wrong', async () => {
-  const words = ['view,', 'broadcast,', 'a,', 'clear=', 'headers.', '__proto__', '[{', '}]', ...',;="\'\\ ']
+  const words = [
+    'view,',
+    'broadcast,',
+    'a,',
+    'clear=',
+    'headers.',
+    '__proto__',
+    '[{',
+    '}]',
+    ...',;="\'\\ '
+  ]
   let buttons = 0
   await fc.assert(
     fc.property(textOf(...words), (text) => {
@@ -35,7 +46,8 @@ test('any other text gives buttons with a label, or an error that says what is w
           buttons++
         }
       } catch (error) {
-        if (!(error instanceof NtfyError) || /Cannot|not a function/.test(error.message)) throw error
+        if (!(error instanceof NtfyError) || /Cannot|not a function/.test(error.message))
+          throw error
       }
     }),
     RUNS

@@ -13,7 +13,11 @@ import { NO_BROWSER, startBrowser } from '../../../../interfaces/client/test/bro
 type Told = Record<string, unknown>
 
 /** Publishes a message. Returns what the front end answers. */
-async function publish(url: string, body: string | Uint8Array<ArrayBuffer>, headers = {}): Promise<Told> {
+async function publish(
+  url: string,
+  body: string | Uint8Array<ArrayBuffer>,
+  headers = {}
+): Promise<Told> {
   const answer = await fetch(url, { method: 'POST', body, headers })
   assert.equal(answer.status, 200, await answer.clone().text())
   return (await answer.json()) as Told
@@ -52,7 +56,12 @@ test('messages are published in each way, and subscribers get them in each form'
   assert.deepEqual([event, topic], ['open', 'disk,other'])
 
   const title = Buffer.from('Grüße').toString('latin1')
-  const headers = { title, priority: 'urgent', 'x-tags': 'warning, skull', click: 'https://a.example' }
+  const headers = {
+    title,
+    priority: 'urgent',
+    'x-tags': 'warning, skull',
+    click: 'https://a.example'
+  }
   const first = await publish(`${url}/disk`, 'one\ntwo\n', headers)
   const { id, time, expires, ...rest } = first
   assert.equal(Number(expires) - Number(time), 12 * 3_600)
@@ -68,7 +77,9 @@ test('messages are published in each way, and subscribers get them in each form'
   await fetch(`${url}/disk/publish?message=three&title=%3D%3FUTF-8%3FB%3Fw7w%3D%3F%3D&p=low`)
   const three = JSON.parse(await json())
   assert.deepEqual([three.message, three.priority], ['three', 2])
-  const encoded = await publish(`${url}/disk`, '', { title: '=?UTF-8?B?w7w=?= =?utf-8?q?=C3=BC_?=' })
+  const encoded = await publish(`${url}/disk`, '', {
+    title: '=?UTF-8?B?w7w=?= =?utf-8?q?=C3=BC_?='
+  })
   assert.deepEqual([encoded.title, encoded.message], ['üü', 'triggered'])
   const actions =
     'view, "Open, now", https://a.example, clear=true; http, Close, https://b.example, headers.A=b'
@@ -77,7 +88,14 @@ test('messages are published in each way, and subscribers get them in each form'
   assert.deepEqual([message, priority, tags], ['four', 4, ['a']])
   assert.deepEqual((await publish(`${url}/other`, 'five', { actions })).actions, [
     { id: '1', action: 'view', label: 'Open, now', url: 'https://a.example', clear: true },
-    { id: '2', action: 'http', label: 'Close', url: 'https://b.example', headers: { A: 'b' }, clear: false }
+    {
+      id: '2',
+      action: 'http',
+      label: 'Close',
+      url: 'https://b.example',
+      headers: { A: 'b' },
+      clear: false
+    }
   ])
 
   const disk = ['one\ntwo', 'three', 'triggered']
@@ -109,7 +127,10 @@ test('messages for later, for a moment, with files, and taken back', async (t) =
   const later = await publish(`${url}/disk`, 'later', { in: '2 hours', 'x-sequence-id': 'job' })
   assert.ok(Math.abs(Number(later.time) - Date.now() / 1_000 - 7_200) < 60)
   await publish(`${url}/disk/job`, 'even later', { at: 'tomorrow, 10am' })
-  const other = await publish(url, JSON.stringify({ topic: 'disk', message: 'other', delay: '30m' }))
+  const other = await publish(
+    url,
+    JSON.stringify({ topic: 'disk', message: 'other', delay: '30m' })
+  )
   assert.deepEqual(await poll(`${url}/disk/json?poll=1`), [])
   assert.deepEqual(await poll(`${url}/disk/json?poll=1&sched=1`), ['other', 'even later'])
   await fetch(`${url}/disk/${other.id}`, { method: 'DELETE' })
@@ -152,7 +173,9 @@ test('messages for later, for a moment, with files, and taken back', async (t) =
   }
 
   assert.deepEqual(await (await fetch(`${url}/upA?up=1`)).json(), { unifiedpush: { version: 1 } })
-  const binary = await publish(`${url}/upA`, Buffer.alloc(4_096, 255), { 'content-encoding': 'aes128gcm' })
+  const binary = await publish(`${url}/upA`, Buffer.alloc(4_096, 255), {
+    'content-encoding': 'aes128gcm'
+  })
   assert.deepEqual([binary.encoding, binary.attachment], ['base64', undefined])
   await publish(`${url}/upA?up=1`, ' not trimmed\n')
   assert.deepEqual(await poll(`${url}/upA/json?poll=1`), [
@@ -193,7 +216,11 @@ test('wrong, oversized and abandoned requests are refused as ntfy does, and the 
     ['GET', '/disk/constructor', undefined, {}, 404, 40401],
     ['GET', '/disk/nonsense', undefined, {}, 404, 40401]
   ] as const) {
-    const answer = await fetch(url + path, { method, headers, ...(body === undefined ? {} : { body }) })
+    const answer = await fetch(url + path, {
+      method,
+      headers,
+      ...(body === undefined ? {} : { body })
+    })
     const { code: told, http } = (await answer.json()) as Told
     assert.deepEqual([answer.status, http, told], [status, status, code], `${method} ${path}`)
   }
@@ -203,7 +230,9 @@ test('wrong, oversized and abandoned requests are refused as ntfy does, and the 
   // A client that asks for HTTP/2, as Java's does, and one that vanishes in the middle.
   const { port } = new URL(url)
   const upgrading = connect(Number(port), '127.0.0.1')
-  upgrading.write('GET /v1/health HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: h2c\r\n\r\n')
+  upgrading.write(
+    'GET /v1/health HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: h2c\r\n\r\n'
+  )
   assert.match(`${(await once(upgrading, 'data'))[0]}`, /200 OK/)
   upgrading.write('POST /disk HTTP/1.1\r\nhost: x\r\ncontent-length: 100\r\n\r\nhalf')
   upgrading.destroy()
@@ -214,7 +243,11 @@ test('wrong, oversized and abandoned requests are refused as ntfy does, and the 
   )
   const [ending] = await Promise.race([once(withBody, 'close'), once(withBody, 'data')])
   withBody.destroy()
-  assert.equal(String(ending), 'false', 'a WebSocket whose request has a body is closed without an answer')
+  assert.equal(
+    String(ending),
+    'false',
+    'a WebSocket whose request has a body is closed without an answer'
+  )
   await Promise.all(Array.from({ length: 100 }, (_, at) => publish(`${url}/disk`, `${at}`)))
   assert.equal((await poll(`${url}/disk/json?poll=1`)).length, 100)
 })

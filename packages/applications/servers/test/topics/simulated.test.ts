@@ -6,7 +6,8 @@ import { readObject } from 'halley-dht/object'
 import { createTestNetwork, type TestNetworkOptions } from 'halley-dht/testing'
 import { read, topicsOf } from './readers.ts'
 
-const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, at) => `${from + at}`)
+const numbers = (from: number, to: number) =>
+  Array.from({ length: to - from }, (_, at) => `${from + at}`)
 
 test('on an open network, front ends share the class that one of them has deployed', async (t) => {
   await using network = await createTestNetwork({ nodes: 3, open: true })
@@ -68,7 +69,9 @@ test('messages that come at the same time at two nodes are all there, also large
   await using network = await createTestNetwork()
   const topics = topicsOf(network)
   const reader = await read(t, topics[2]!, 'none')
-  const texts = numbers(0, 200).map((text) => text + (Number(text) % 10 === 0 ? 'Ж'.repeat(8_000) : ''))
+  const texts = numbers(0, 200).map(
+    (text) => text + (Number(text) % 10 === 0 ? 'Ж'.repeat(8_000) : '')
+  )
   const ids = await Promise.all(texts.map((text, at) => topics[at % 2]!.publish('news', text)))
   await network.advance('1s')
   assert.deepEqual(reader.texts.toSorted(), texts.toSorted())

@@ -3,7 +3,14 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { test } from 'node:test'
-import { decode, encode, type OptAnswer, type RecordType, streamDecode, streamEncode } from 'dns-packet'
+import {
+  decode,
+  encode,
+  type OptAnswer,
+  type RecordType,
+  streamDecode,
+  streamEncode
+} from 'dns-packet'
 import * as fc from 'fast-check'
 import { freePort } from '../../../../../test/support/program.ts'
 import { answerOf, serveDns } from '../../src/web-cache/dns.ts'
@@ -62,8 +69,14 @@ test('EDNS is answered in kind, and an unknown version of it with BADVERS', () =
     [0, 0, 1],
     [1, 1, 0]
   ]) {
-    const additionals = [{ type: 'OPT', name: '.', udpPayloadSize: 4_096, ednsVersion } as OptAnswer]
-    const query = encode({ type: 'query', questions: [{ name: 'www.example', type: 'SOA' }], additionals })
+    const additionals = [
+      { type: 'OPT', name: '.', udpPayloadSize: 4_096, ednsVersion } as OptAnswer
+    ]
+    const query = encode({
+      type: 'query',
+      questions: [{ name: 'www.example', type: 'SOA' }],
+      additionals
+    })
     const answer = decode(answerOf(query, ZONES)!)
     const option = answer.additionals?.[0] as OptAnswer
     assert.deepEqual(

@@ -23,7 +23,9 @@ const WORDS = [
   'GMT',
   '*'
 ]
-const junk = fc.array(fc.oneof(fc.constantFrom(...WORDS), fc.string())).map((words) => words.join(''))
+const junk = fc
+  .array(fc.oneof(fc.constantFrom(...WORDS), fc.string()))
+  .map((words) => words.join(''))
 
 test('an HTTP-date is read in all three forms, and nothing else is', async () => {
   const times = fc.integer({ min: 946_684_800, max: 2 ** 31 }).map((seconds) => 1_000 * seconds)
@@ -33,8 +35,10 @@ test('an HTTP-date is read in all three forms, and nothing else is', async () =>
       const [name = '', day = '', month, year = '', clock] = usual.split(/,? /)
       const asctime = `${name} ${month} ${day.replace(/^0/, ' ')} ${clock} ${year}`
       const rfc850 = `${name}day, ${day}-${month}-${year.slice(2)} ${clock} GMT`
-      for (const text of [usual, usual.toUpperCase(), asctime, rfc850]) assert.equal(dateOf(text), time)
-      for (const text of [usual.replace('GMT', 'CET'), `${time}`, year]) assert.equal(dateOf(text), undefined)
+      for (const text of [usual, usual.toUpperCase(), asctime, rfc850])
+        assert.equal(dateOf(text), time)
+      for (const text of [usual.replace('GMT', 'CET'), `${time}`, year])
+        assert.equal(dateOf(text), undefined)
     }),
     RUNS
   )

@@ -17,7 +17,10 @@ interface Answer {
 }
 
 /** Starts a site and a proxy in front of it. `asked` has what the site was asked for. */
-async function start(t: TestContext, answer: (request: IncomingMessage, response: ServerResponse) => void) {
+async function start(
+  t: TestContext,
+  answer: (request: IncomingMessage, response: ServerResponse) => void
+) {
   const asked: string[] = []
   const site = createServer((incoming, response) => {
     asked.push(`${incoming.method} ${incoming.url}`)
@@ -28,9 +31,18 @@ async function start(t: TestContext, answer: (request: IncomingMessage, response
   const { port } = site.address() as AddressInfo
   // On a busy machine, a purge may take longer than the default allows.
   const patient = ['--purge-seconds', `${LIMIT_MS / 1_000}`]
-  const url = await serveAlone(t, 'web-cache', '--site', `www.example=http://127.0.0.1:${port}`, ...patient)
+  const url = await serveAlone(
+    t,
+    'web-cache',
+    '--site',
+    `www.example=http://127.0.0.1:${port}`,
+    ...patient
+  )
   const ask = async (path: string, headers = {}, method = 'GET'): Promise<Answer> => {
-    const asking = request(url + path, { method, headers: { host: 'www.example', ...headers } }).end()
+    const asking = request(url + path, {
+      method,
+      headers: { host: 'www.example', ...headers }
+    }).end()
     const [response] = (await once(asking, 'response')) as [IncomingMessage]
     let text = ''
     for await (const chunk of response.setEncoding('utf8')) text += chunk
@@ -57,7 +69,10 @@ test('a page is fetched once for many clients, and then shown from the cache', a
   )
   assert.equal((await ask('/news', {}, 'HEAD')).headers['content-length'], '10')
   assert.equal((await ask('/news', { 'if-none-match': 'W/"6", "7"' })).status, 304)
-  assert.equal((await ask('/news', { 'accept-encoding': 'br, gzip' })).headers['content-encoding'], 'gzip')
+  assert.equal(
+    (await ask('/news', { 'accept-encoding': 'br, gzip' })).headers['content-encoding'],
+    'gzip'
+  )
   assert.equal(asked.length, 2)
 })
 
@@ -80,12 +95,17 @@ test('the name of a file passes as the bytes that it is, in both directions', as
 test('a stale page is shown while a new one is fetched, and while the site does not answer', async (t) => {
   let edition = 0
   const { asked, ask, site } = await start(t, (_, response) => {
-    response.setHeader('cache-control', 'max-age=1, stale-while-revalidate=600').end(`edition ${++edition}`)
+    response
+      .setHeader('cache-control', 'max-age=1, stale-while-revalidate=600')
+      .end(`edition ${++edition}`)
   })
   assert.equal((await ask('/')).text, 'edition 1')
   await delay(1_100)
   const stale = await ask('/')
-  assert.deepEqual([stale.text, stale.headers['cache-status']], ['edition 1', 'halley; hit; fwd=stale'])
+  assert.deepEqual(
+    [stale.text, stale.headers['cache-status']],
+    ['edition 1', 'halley; hit; fwd=stale']
+  )
   await until(async () => (await ask('/')).text === 'edition 2')
   site.close().closeAllConnections()
   await delay(1_100)
@@ -126,8 +146,10 @@ test('what is not for everybody is never shown to others', async (t) => {
       ? `${url!.slice(1)}, max-age=600`
       : undefined
     if (control !== undefined) response.setHeader('cache-control', control)
-    if (url === '/set') response.setHeader('set-cookie', 'user=new').setHeader('cache-control', 'max-age=600')
-    if (url === '/vary') response.setHeader('cache-control', 'max-age=600').setHeader('vary', 'cookie')
+    if (url === '/set')
+      response.setHeader('set-cookie', 'user=new').setHeader('cache-control', 'max-age=600')
+    if (url === '/vary')
+      response.setHeader('cache-control', 'max-age=600').setHeader('vary', 'cookie')
     response.setHeader('last-modified', new Date(0).toUTCString())
     response.end(`for ${headers.cookie ?? headers.authorization}`)
   })
@@ -207,7 +229,16 @@ test('header fields pass as they are, and a body cannot pose as a request', asyn
   const { ask, asked, url } = await start(t, async (incoming, response) => {
     connections.add(incoming.socket)
     await incoming.toArray()
-    response.writeHead(200, ['Set-Cookie', 'a=1', 'Set-Cookie', 'b=2', 'Connection', 'secret', 'Secret', '1'])
+    response.writeHead(200, [
+      'Set-Cookie',
+      'a=1',
+      'Set-Cookie',
+      'b=2',
+      'Connection',
+      'secret',
+      'Secret',
+      '1'
+    ])
     response.end(JSON.stringify(incoming.rawHeaders))
   })
   const { headers, text } = await ask('/', { 'X-Twice': ['1', '2'], 'Accept-Encoding': 'br, zstd' })
@@ -235,9 +266,12 @@ test('ranges and variants come from the cache, also if the first client wanted a
       response.writeHead(200, usual).end(`0123456 ${headers['accept-language']}`)
     else response.writeHead(206, { ...usual, 'content-range': 'bytes 1-2/10' }).end('12')
   })
-  const inLanguage = (language: string, more = {}) => ask('/film', { 'accept-language': language, ...more })
+  const inLanguage = (language: string, more = {}) =>
+    ask('/film', { 'accept-language': language, ...more })
   assert.equal((await inLanguage('en', { range: 'bytes=1-2' })).text, '12')
-  await until(async () => (await inLanguage('en', { 'cache-control': 'only-if-cached' })).status === 200)
+  await until(
+    async () => (await inLanguage('en', { 'cache-control': 'only-if-cached' })).status === 200
+  )
   for (const [more, status, text] of [
     [{ range: 'bytes=2-4' }, 206, '234'],
     [{ range: 'bytes=-2' }, 206, 'en'],
@@ -257,7 +291,9 @@ test('ranges and variants come from the cache, also if the first client wanted a
 test('a 304 without Last-Modified confirms the page, and a body that breaks off is not kept', async (t) => {
   const { ask, asked } = await start(t, ({ url, headers }, response) => {
     if (url === '/half')
-      response.writeHead(200, { 'cache-control': 'max-age=600' }).write('half', () => response.destroy())
+      response
+        .writeHead(200, { 'cache-control': 'max-age=600' })
+        .write('half', () => response.destroy())
     else if (headers['if-modified-since']) response.writeHead(304).end()
     else
       response
@@ -275,9 +311,13 @@ test('a 304 without Last-Modified confirms the page, and a body that breaks off 
 test('no client changes what others get, or how often the site is asked for them', async (t) => {
   const { ask, asked, url } = await start(t, ({ url, headers }, response) => {
     const isSpoilt = headers['x-junk'] !== undefined || url!.includes('?')
-    response.writeHead(isSpoilt ? 400 : 200, { 'cache-control': isSpoilt ? 'no-store' : 'max-age=600' })
+    response.writeHead(isSpoilt ? 400 : 200, {
+      'cache-control': isSpoilt ? 'no-store' : 'max-age=600'
+    })
     response.end(
-      url === '/large' ? Buffer.alloc(7_000_000) : `link to ${headers['x-forwarded-host'] ?? headers.host}`
+      url === '/large'
+        ? Buffer.alloc(7_000_000)
+        : `link to ${headers['x-forwarded-host'] ?? headers.host}`
     )
   })
   const spoil = async (): Promise<void> => {
@@ -288,7 +328,8 @@ test('no client changes what others get, or how often the site is asked for them
   for (const expected of [1, 0]) {
     await spoil()
     asked.length = 0
-    for (let client = 0; client < 5; client++) assert.equal((await ask('/')).text, 'link to www.example')
+    for (let client = 0; client < 5; client++)
+      assert.equal((await ask('/')).text, 'link to www.example')
     assert.equal(asked.length, expected)
   }
   // This client never reads its page.

@@ -17,7 +17,9 @@ function copyOf(text: string, { bytes = 200_000, request = [] as string[] } = {}
 async function proxiesOf(t: TestContext, network: TestNetwork): Promise<Pages[]> {
   const stopping = new AbortController()
   t.after(() => stopping.abort())
-  const all = network.nodes.map((node) => new Pages('www', node, new Shelves(node, 1e9), stopping.signal))
+  const all = network.nodes.map(
+    (node) => new Pages('www', node, new Shelves(node, 1e9), stopping.signal)
+  )
   await network.advance('1s')
   return all
 }
@@ -57,11 +59,13 @@ test('purges and changes still count if two releases have created their lists ap
   }
   network.heal()
   await network.advance('2m')
-  for (const path of ['/purged', '/changed']) await there.keep(path, copyOf('a', { bytes: 2 }), there.now)
+  for (const path of ['/purged', '/changed'])
+    await there.keep(path, copyOf('a', { bytes: 2 }), there.now)
   await network.nodes[0]!.put('web-cache/purges/www', { value: { path: '/purged' }, update: true })
   here.changed('/changed')
   await network.advance('5s')
-  for (const path of ['/purged', '/changed']) assert.equal(there.remembered(path, []), undefined, path)
+  for (const path of ['/purged', '/changed'])
+    assert.equal(there.remembered(path, []), undefined, path)
 })
 
 test('a change removes all variants of its page at all proxies, and no other page', async (t) => {
@@ -71,7 +75,8 @@ test('a change removes all variants of its page at all proxies, and no other pag
   for (const path of ['/changed', '/other'])
     for (const request of requests)
       await here.keep(path, copyOf(request[1]!, { bytes: 2, request }), here.now)
-  for (const request of requests) assert.equal(`${(await there.find('/changed', request))?.body}`, request[1])
+  for (const request of requests)
+    assert.equal(`${(await there.find('/changed', request))?.body}`, request[1])
   const before = third.now
   here.changed('/changed')
   await network.advance('1s')
@@ -81,7 +86,8 @@ test('a change removes all variants of its page at all proxies, and no other pag
   // More changes than the list holds.
   for (let page = 0; page < 600; page++) here.changed(`/posted/${page}`)
   await network.advance('1m')
-  for (const request of requests) assert.equal(`${(await there.find('/other', request))?.body}`, request[1])
+  for (const request of requests)
+    assert.equal(`${(await there.find('/other', request))?.body}`, request[1])
 })
 
 test('a proxy that has lost the others keeps its pages to itself', async (t) => {

@@ -20,11 +20,14 @@ const NAME_CHARACTERS = 64
 /** The method that an invocation calls, if it is a call or a message for an instance. */
 export function methodOf({ event, source, payload, incoming }: Invocation): string | undefined {
   const input = event === 'get' ? payload : event === 'message' ? incoming : undefined
-  if (input === undefined || (parseStub(source) ?? classNameOf(source)) === undefined) return undefined
+  if (input === undefined || (parseStub(source) ?? classNameOf(source)) === undefined)
+    return undefined
   // If the call cannot be decoded, the invocation fails with that error.
   const call = unlessInvalid(() => decodeBoxed(input, 'the call', PLAIN_VALUE_BYTES))
   // A call is `[method, ...arguments]`. A message may also be an object that names its method.
-  const method = Array.isArray(call) ? call[0] : event === 'message' && isPlainObject(call) && call.method
+  const method = Array.isArray(call)
+    ? call[0]
+    : event === 'message' && isPlainObject(call) && call.method
   if (method === JOIN_METHOD || method === LEAVE_METHOD) return method.slice(1)
   return typeof method === 'string' ? method.slice(0, NAME_CHARACTERS).toWellFormed() : undefined
 }
@@ -34,14 +37,19 @@ export function namedFailure(failure: Failure, invocation: Invocation): Failure 
   const { event, source } = invocation
   if (classNameOf(source) === undefined || NOT_THE_HANDLERS_FAULT.has(failure.code)) return failure
   const { message, details } = failure
-  const stack = typeof details?.stack === 'string' && { stack: details.stack.replace(ADAPTER_FRAMES, '') }
+  const stack = typeof details?.stack === 'string' && {
+    stack: details.stack.replace(ADAPTER_FRAMES, '')
+  }
   const method = methodOf(invocation)
   if (method === undefined) {
-    const named = event === 'put' ? message.replace(/^onPut\b/, 'the constructor or onPut') : message
+    const named =
+      event === 'put' ? message.replace(/^onPut\b/, 'the constructor or onPut') : message
     return { ...failure, message: named, ...(details && { details: { ...details, ...stack } }) }
   }
   const placed = message.replace(PAYLOAD, (_, index) => `arguments[${index - 1}]`)
-  const named = HANDLER.test(placed) ? placed.replace(HANDLER, () => method) : `${method}: ${placed}`
+  const named = HANDLER.test(placed)
+    ? placed.replace(HANDLER, () => method)
+    : `${method}: ${placed}`
   return { ...failure, message: named, details: { ...details, ...stack, handler: method } }
 }
 

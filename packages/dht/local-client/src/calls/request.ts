@@ -34,7 +34,11 @@ export interface MethodCall {
 }
 
 /** `[method, ...arguments]`, encoded. @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE */
-export function encodeCall(method: string, args: readonly Value[], limit = PAYLOAD_BYTES): EncodedValue {
+export function encodeCall(
+  method: string,
+  args: readonly Value[],
+  limit = PAYLOAD_BYTES
+): EncodedValue {
   try {
     return encodeValue([method, ...args], 'the call', limit)
   } catch (error) {
@@ -59,7 +63,9 @@ const NOTHING = encodeValue(null)
  */
 export function conflictOf(key: Key, { replies, context }: GetResponse): Failure | undefined {
   if (!isConflict(replies)) return undefined
-  const returnsNothing = replies.every(({ value, silent }) => !silent && Buffer.compare(value, NOTHING) === 0)
+  const returnsNothing = replies.every(
+    ({ value, silent }) => !silent && Buffer.compare(value, NOTHING) === 0
+  )
   return returnsNothing ? undefined : withUnknownOutcome(conflictAt(encodeContext(key, context)))
 }
 
@@ -72,19 +78,28 @@ export function resultOf(
   const reply = replies.at(-1)
   const value = reply === undefined ? null : decode(reply.value, 'the result')
   if (isOrdered)
-    for (const actor in context) return { value, revision: context[actor] as number, usage, coordinator }
+    for (const actor in context)
+      return { value, revision: context[actor] as number, usage, coordinator }
   return { value, usage, coordinator }
 }
 
 /** Whether a call was refused because it arrived before the call that it has to follow (`after`). The client sends it again, so it has not failed. */
-export function isOutOfTurn({ code }: { readonly code: string }, after: string | undefined): boolean {
+export function isOutOfTurn(
+  { code }: { readonly code: string },
+  after: string | undefined
+): boolean {
   return code === OUT_OF_TURN.code && after !== undefined
 }
 
 /** An error that the class threw, with its own code and message. `details.method` distinguishes it from Halley's own errors. */
 export function methodError(error: HalleyError, method: string): HalleyError {
   if (error.code !== 'HANDLER_THREW') return error
-  const { thrown = 'METHOD_THREW', thrownMessage = error.message, handler: _, ...details } = error.details
+  const {
+    thrown = 'METHOD_THREW',
+    thrownMessage = error.message,
+    handler: _,
+    ...details
+  } = error.details
   return new HalleyError(String(thrown), String(thrownMessage), { ...details, method })
 }
 

@@ -63,7 +63,11 @@ export class Announcement {
     const endsAt = clock.now() + ms
     let silentPolls = 0
     // A dead keeper does not delay the next poll.
-    for (let at = clock.now() + POLL_MS; onPeers && at < endsAt; at = Math.max(at + POLL_MS, clock.now())) {
+    for (
+      let at = clock.now() + POLL_MS;
+      onPeers && at < endsAt;
+      at = Math.max(at + POLL_MS, clock.now())
+    ) {
       await sleep(clock, at - clock.now(), signal)
       const before = this.#keepers.shift()
       if (before === undefined) break
@@ -87,7 +91,8 @@ export class Announcement {
     const [name, as] = [showEndpoint(keeper), seenAs(keeper)]
     const stored = this.#stored.get(name)
     if (signal.aborted || (stored && stored.as === as && clock.now() < stored.at + RENEW_MS)) return
-    if (await client.announce(keeper, infoHash, port)) this.#stored.set(name, { at: clock.now(), as })
+    if (await client.announce(keeper, infoHash, port))
+      this.#stored.set(name, { at: clock.now(), as })
   }
 }
 

@@ -43,7 +43,10 @@ export class Bootstrap {
     this.#validUntil = this.#clock.now() + RESOLVED_MS
     const found = await Promise.allSettled(
       this.#entries.map(async ({ host, port }) =>
-        (await lookup(host, { all: true })).map(({ address }) => ({ ip: canonicalIp(address), port }))
+        (await lookup(host, { all: true })).map(({ address }) => ({
+          ip: canonicalIp(address),
+          port
+        }))
       )
     )
     const endpoints = found.flatMap((one) => (one.status === 'fulfilled' ? one.value : []))

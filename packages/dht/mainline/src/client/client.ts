@@ -79,14 +79,19 @@ export class Client {
 
   receive(packet: Uint8Array, from: Endpoint): void {
     const message = readMessage(packet)
-    if (message?.kind === 'response' || message?.kind === 'refusal') this.#queries.receive(message, from)
+    if (message?.kind === 'response' || message?.kind === 'refusal')
+      this.#queries.receive(message, from)
   }
 
   /**
    * Resolves to the eight nearest keepers, or to none if nobody answers.
    * @param known the result of an earlier lookup, which shortens this one
    */
-  async lookUp(infoHash: Uint8Array, onPeers: OnPeers, known: readonly Contact[] = []): Promise<Keeper[]> {
+  async lookUp(
+    infoHash: Uint8Array,
+    onPeers: OnPeers,
+    known: readonly Contact[] = []
+  ): Promise<Keeper[]> {
     const keepers: Keeper[] = []
     for (let tries = 0; tries < TRIES && keepers.length === 0; tries++)
       await this.#search(infoHash, tries === 0 ? known : [], (response, node) => {
@@ -96,7 +101,9 @@ export class Client {
     // BEP 42: a node that has chosen its id freely comes last, and an address has only one place.
     const isInsecure = ({ id, ip }: Keeper): number => Number(!isIdOf(id, ip))
     keepers.sort((a, b) => isInsecure(a) - isInsecure(b) || compareDistance(infoHash, a.id, b.id))
-    const places = Map.groupBy(keepers, (one) => (isLocal(one.ip) ? showEndpoint(one) : holderOf(one.ip)))
+    const places = Map.groupBy(keepers, (one) =>
+      isLocal(one.ip) ? showEndpoint(one) : holderOf(one.ip)
+    )
     return [...places.values()].slice(0, BUCKET_NODES).map(([first]) => first as Keeper)
   }
 
@@ -140,10 +147,16 @@ export class Client {
     )
   }
 
-  async #getPeers(node: Endpoint, infoHash: Uint8Array, onSlow?: () => void): Promise<Response | undefined> {
+  async #getPeers(
+    node: Endpoint,
+    infoHash: Uint8Array,
+    onSlow?: () => void
+  ): Promise<Response | undefined> {
     const response = await this.#ask(node, 'get_peers', { info_hash: infoHash }, onSlow)
     if (response === undefined || encode(response.values).length > SHORTENED_BYTES) return response
-    return (await this.#ask(node, 'get_peers', { info_hash: infoHash, padding: PADDING })) ?? response
+    return (
+      (await this.#ask(node, 'get_peers', { info_hash: infoHash, padding: PADDING })) ?? response
+    )
   }
 
   #read(response: Response, { ip, port }: Endpoint, onPeers: OnPeers): Keeper | undefined {
@@ -152,10 +165,21 @@ export class Client {
     const token = response.values.get('token')
     if (!isBytes(token) || token.length > TOKEN_BYTES) return undefined
     // The copies keep no packet alive.
-    return { ip, port, id: Buffer.from(response.id), token: Buffer.from(token), sees: this.#seenIn(response) }
+    return {
+      ip,
+      port,
+      id: Buffer.from(response.id),
+      token: Buffer.from(token),
+      sees: this.#seenIn(response)
+    }
   }
 
-  async #ask(to: Endpoint, method: string, args: object, onSlow = () => {}): Promise<Response | undefined> {
+  async #ask(
+    to: Endpoint,
+    method: string,
+    args: object,
+    onSlow = () => {}
+  ): Promise<Response | undefined> {
     const { clock, pace, signal } = this.#options
     await pace.turn(showEndpoint(to), signal)
     if (signal.aborted) return undefined

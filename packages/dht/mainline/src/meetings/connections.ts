@@ -108,7 +108,16 @@ export class Connections {
     const { secure, onChannel, onChange, signal } = this.#options
     const to = { host: path.ip, port: path.port }
     path.failures++
-    const connection = await secure({ direction, id, peerId, to, peer: path.id, onChannel, onChange, signal })
+    const connection = await secure({
+      direction,
+      id,
+      peerId,
+      to,
+      peer: path.id,
+      onChannel,
+      onChange,
+      signal
+    })
     path.failures = 0
     this.#open.add(connection)
     void connection.closed.then(() => this.#open.delete(connection))

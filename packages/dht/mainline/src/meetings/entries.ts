@@ -63,8 +63,11 @@ export class Entries {
     const [now, wall] = [this.#clock.now(), this.#clock.wall()]
     const isDue = ({ since, knockedAt }: Entry): boolean => {
       const pauseMs =
-        SHORTEST_PAUSE_MS * 2 ** Math.floor(Math.log2(Math.max(1, (now - since) / SHORTEST_PAUSE_MS)))
-      return knockedAt === undefined || Math.floor(wall / pauseMs) !== Math.floor(knockedAt / pauseMs)
+        SHORTEST_PAUSE_MS *
+        2 ** Math.floor(Math.log2(Math.max(1, (now - since) / SHORTEST_PAUSE_MS)))
+      return (
+        knockedAt === undefined || Math.floor(wall / pauseMs) !== Math.floor(knockedAt / pauseMs)
+      )
     }
     const due = [...this.#entries.values()].filter(isDue)
     due.sort((a, b) => (a.knockedAt ?? 0) - (b.knockedAt ?? 0))
@@ -81,5 +84,7 @@ export class Entries {
 export function showSymmetricNat(entries: readonly Entry[]): boolean {
   const lone = entries.filter(({ onlyAt }) => onlyAt !== undefined)
   const byAddress = Map.groupBy(lone, ({ ip }) => ip)
-  return byAddress.values().some((ports) => new Set(ports.map(({ onlyAt }) => onlyAt)).size >= LONE_PORTS)
+  return byAddress
+    .values()
+    .some((ports) => new Set(ports.map(({ onlyAt }) => onlyAt)).size >= LONE_PORTS)
 }

@@ -69,7 +69,8 @@ export function meetings(
           .filter(({ accepts }) => accepts)
           .sort((a, b) => a.since - b.since)
           .map(({ id, since }) => ({ id, multiaddrs: [], ageMs: clock.now() - since })),
-      reaches: (peer) => connections.live(peer) !== undefined || paths.working.some(({ id }) => id === peer),
+      reaches: (peer) =>
+        connections.live(peer) !== undefined || paths.working.some(({ id }) => id === peer),
       open: (peer, signal) => connections.openChannel(peer, signal),
       async close() {
         closing.abort()

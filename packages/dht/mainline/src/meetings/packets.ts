@@ -37,12 +37,19 @@ export function seal(packet: Packet, key: Uint8Array): Buffer {
   const plain = Buffer.alloc(AT.end)
   plain[AT.kind] = KINDS.indexOf(packet.kind)
   plain[AT.accepts] = Number(packet.accepts)
-  for (const name of ['cookie', 'echo'] as const) plain.writeUIntBE(packet[name], AT[name], COOKIE_BYTES)
+  for (const name of ['cookie', 'echo'] as const)
+    plain.writeUIntBE(packet[name], AT[name], COOKIE_BYTES)
   for (const name of ['stream', 'peerStream'] as const) plain.writeUInt32BE(packet[name], AT[name])
   plain.write(packet.id, AT.id, 'latin1')
   const nonce = randomBytes(NONCE_BYTES)
   const cipher = createCipheriv(AEAD, key, nonce)
-  return Buffer.concat([Buffer.of(MARK), nonce, cipher.update(plain), cipher.final(), cipher.getAuthTag()])
+  return Buffer.concat([
+    Buffer.of(MARK),
+    nonce,
+    cipher.update(plain),
+    cipher.final(),
+    cipher.getAuthTag()
+  ])
 }
 
 /** Undefined for anything but a packet that was sealed with this key. */

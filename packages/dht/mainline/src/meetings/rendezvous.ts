@@ -68,7 +68,8 @@ export class Rendezvous {
   }
 
   receive(packet: Uint8Array, from: Endpoint): void {
-    if (!this.paths.receive(packet, from)) this.#clients.get(familyOf(from.ip))?.receive(packet, from)
+    if (!this.paths.receive(packet, from))
+      this.#clients.get(familyOf(from.ip))?.receive(packet, from)
   }
 
   async #tick(): Promise<void> {
@@ -92,7 +93,10 @@ export class Rendezvous {
   }
 
   #isOwn(entry: Endpoint): boolean {
-    return this.#keepers.get(familyOf(entry.ip))?.some((one) => seenAs(one) === showEndpoint(entry)) === true
+    return (
+      this.#keepers.get(familyOf(entry.ip))?.some((one) => seenAs(one) === showEndpoint(entry)) ===
+      true
+    )
   }
 
   #onRound(family: Family, keepers: readonly Keeper[]): void {

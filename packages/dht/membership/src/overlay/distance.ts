@@ -64,7 +64,8 @@ export function nearestTo<T>(
     let at = found.length
     for (; at > 0; at--) {
       const order =
-        distance - distances[at - 1]! || compareDistance(target, position, positionOf(found[at - 1]!))
+        distance - distances[at - 1]! ||
+        compareDistance(target, position, positionOf(found[at - 1]!))
       if (order >= 0) break
       if (at === count) continue
       found[at] = found[at - 1]!

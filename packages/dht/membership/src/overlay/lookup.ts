@@ -161,7 +161,10 @@ export class Lookup<Id> {
     this.#dropDiscredited()
     // `pursue` sets this back if any candidate that it is given has yet to answer.
     this.isOver = true
-    const finished = this.#paths.reduce((bits, path) => (this.#isFinished(path) ? bits | path.bit : bits), 0)
+    const finished = this.#paths.reduce(
+      (bits, path) => (this.#isFinished(path) ? bits | path.bit : bits),
+      0
+    )
     const arrived: Path[] = []
     for (const path of this.#paths) {
       pursue(path, this.#testRumours(path, finished))
@@ -192,7 +195,8 @@ export class Lookup<Id> {
     candidate.acquaintance = isHome ? 'home' : 'other'
     // A path that has nobody to ask also takes this answer. That happens when a node joins through a single contact.
     let heardBy = candidate.askedBy!.bit
-    for (const path of this.#paths) if (!this.#candidates.some((one) => isOn(path, one))) heardBy |= path.bit
+    for (const path of this.#paths)
+      if (!this.#candidates.some((one) => isOn(path, one))) heardBy |= path.bit
     // An answer may have k + 1 nodes, because libp2p's kad-dht may add the node whose id is the key.
     const answer = named.slice(0, this.#init.k + 1)
     candidate.named = answer
@@ -243,9 +247,11 @@ export class Lookup<Id> {
   /** Gives up on the strangers that only discredited nodes have named. */
   #dropDiscredited(): void {
     const { isDiscredited, seeds } = this.#init
-    if (!isDiscredited || !this.#candidates.some(({ id, named }) => named && isDiscredited(id))) return
+    if (!isDiscredited || !this.#candidates.some(({ id, named }) => named && isDiscredited(id)))
+      return
     for (const one of [...this.#candidates]) {
-      const isKnown = one.named !== undefined || one.acquaintance === 'home' || seeds.includes(one.id)
+      const isKnown =
+        one.named !== undefined || one.acquaintance === 'home' || seeds.includes(one.id)
       if (isKnown || !one.namers.every(isDiscredited)) continue
       if (one.askedBy !== undefined) one.state = 'failed'
       else {
@@ -262,7 +268,9 @@ export class Lookup<Id> {
   }
 
   #isFinished(path: Path): boolean {
-    const isAnswered = this.#candidates.some(({ askedBy, named }) => askedBy === path && named !== undefined)
+    const isAnswered = this.#candidates.some(
+      ({ askedBy, named }) => askedBy === path && named !== undefined
+    )
     return isAnswered && this.#awaitedBy(path).length === 0
   }
 
@@ -278,7 +286,10 @@ export class Lookup<Id> {
     const rumours = this.#candidates.filter(isRumour)
     const sample = rumours.slice(0, ALPHA)
     const states = sample.map(({ state }) => state)
-    if (states.includes('failed') && states.every((state) => state === 'late' || state === 'failed'))
+    if (
+      states.includes('failed') &&
+      states.every((state) => state === 'late' || state === 'failed')
+    )
       for (const one of rumours.filter(isOpen)) one.state = 'failed'
     for (const one of sample) if (one.state === 'new') one.isProbed = true
     return sample
@@ -295,7 +306,10 @@ export class Lookup<Id> {
     const heads: Candidate<Id>[] = []
     for (const candidate of this.#candidates) {
       if (!isOn(path, candidate)) continue
-      if (candidate.state === 'answered' || heads.push(candidate) === Math.min(1 + path.setbacks, ALPHA))
+      if (
+        candidate.state === 'answered' ||
+        heads.push(candidate) === Math.min(1 + path.setbacks, ALPHA)
+      )
         break
     }
     return heads
@@ -345,15 +359,21 @@ export class Lookup<Id> {
     if (last === undefined) return undefined
     // An honest home within this radius may omit nodes beyond it: for that home they all share one bucket, which may be full.
     const radius = 2 ** Math.floor(Math.log2(last.distance))
-    const homes = this.#candidates.slice(0, k).filter((one) => one.named && one.acquaintance === 'home')
-    const names = (one: Candidate<Id>, other: Candidate<Id>): boolean => one.named!.includes(other.id)
+    const homes = this.#candidates
+      .slice(0, k)
+      .filter((one) => one.named && one.acquaintance === 'home')
+    const names = (one: Candidate<Id>, other: Candidate<Id>): boolean =>
+      one.named!.includes(other.id)
     const hasEnoughSuspects = homes.filter((one) => one.omitted).length >= SUSPECTS
     for (const home of homes) {
       if (home.state === 'asked') return home
-      if (home.state === 'late' || home.state === 'failed' || (hasEnoughSuspects && !home.omitted)) continue
+      if (home.state === 'late' || home.state === 'failed' || (hasEnoughSuspects && !home.omitted))
+        continue
       const omitted = (home.omitted ?? homes).filter(
         (other) =>
-          (other.distance < radius || home.distance >= radius) && names(other, home) && !names(home, other)
+          (other.distance < radius || home.distance >= radius) &&
+          names(other, home) &&
+          !names(home, other)
       )
       if (omitted.length < HIDDEN) continue
       if (home.omitted === undefined) return Object.assign(home, { omitted, state: 'new' })

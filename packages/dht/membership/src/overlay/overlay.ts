@@ -19,7 +19,13 @@
 // A stranger is a node that a peer has named, and that this one neither knows nor has asked. An outsider was asked, but has not entered the roster: it is
 // `silent`, or `other` if it answers but stores nothing. A node that has caught a liar is wary for an hour: its lookups send extra probes (lookup.ts).
 import { CountMap, LruMap, type Millis, type NodeId } from '@halley/model'
-import { compareDistance, roughDistance, sharedPrefixBits, type Target, targetOf } from './distance.ts'
+import {
+  compareDistance,
+  roughDistance,
+  sharedPrefixBits,
+  type Target,
+  targetOf
+} from './distance.ts'
 import { type Acquaintance, LATE_AFTER, Lookup, WARY_MS, Wariness } from './lookup.ts'
 import { DROP_AFTER, type Freshness, Regions, targetInBucket } from './regions.ts'
 import type { KnownPeer, Roster } from './roster.ts'
@@ -138,9 +144,10 @@ export class Overlay {
   #isDequeuing = false
   /** How many requests to each node are in flight. */
   readonly #asking = new CountMap<NodeId>()
-  readonly #outsiders = new LruMap<NodeId, { readonly at: Millis; readonly is: 'other' | 'silent' }>(
-    OUTSIDERS
-  )
+  readonly #outsiders = new LruMap<
+    NodeId,
+    { readonly at: Millis; readonly is: 'other' | 'silent' }
+  >(OUTSIDERS)
   /** For each node: how many strangers that it has named have lately answered or failed, and until when that counts. */
   readonly #credit = new LruMap<NodeId, { alive: number; dead: number; until: Millis }>(OUTSIDERS)
   /** The lookup of this node's own position from which `unmet` is counted: the last full one, or a later one if nobody had answered that. */
@@ -160,7 +167,12 @@ export class Overlay {
   }
 
   /** Calls `found` with the `count` homes nearest to the key, the nearest first. If a lookup fails, these are the nearest that are known. */
-  closest(key: string, count: number, options: ClosestOptions, found: (list: NodeId[]) => void): void {
+  closest(
+    key: string,
+    count: number,
+    options: ClosestOptions,
+    found: (list: NodeId[]) => void
+  ): void {
     const { roster, now } = this.#init
     const { k } = this.#init.options
     const target = targetOf(key)
@@ -186,10 +198,13 @@ export class Overlay {
       return answer()
     }
     const wasHere = this.#regions.isFresh(position, now())
-    this.#search({ target, width, isAwaited: true, isNeeded: () => freshness() !== 'fresh' }, () => {
-      answer()
-      if (wasHere) renew()
-    })
+    this.#search(
+      { target, width, isAwaited: true, isNeeded: () => freshness() !== 'fresh' },
+      () => {
+        answer()
+        if (wasHere) renew()
+      }
+    )
   }
 
   /**
@@ -204,7 +219,9 @@ export class Overlay {
     for (const id of roster.silent.keys()) {
       if (roster.silent.peek(id)! < since || list.includes(id)) continue
       const place =
-        all.findLastIndex((other) => compareDistance(position, positionOf(other), positionOf(id)) < 0) + 1
+        all.findLastIndex(
+          (other) => compareDistance(position, positionOf(other), positionOf(id)) < 0
+        ) + 1
       if (place < options.k) all.splice(place, 0, id)
     }
     return all
@@ -212,16 +229,22 @@ export class Overlay {
 
   /** How many of the k nearest nodes that the last join has heard of have not answered so far. If its contacts have not answered, all k count. */
   get unmet(): number {
-    const [heard, respondents] = [this.#joinLookup?.heard ?? [], this.#joinLookup?.respondents ?? []]
+    const [heard, respondents] = [
+      this.#joinLookup?.heard ?? [],
+      this.#joinLookup?.respondents ?? []
+    ]
     if (heard.length > 0 && respondents.length === 0) return this.#init.options.k
     const isMet = (id: NodeId): boolean =>
-      this.#init.roster.has(id) || respondents.includes(id) || this.#outsiders.peek(id)?.is === 'other'
+      this.#init.roster.has(id) ||
+      respondents.includes(id) ||
+      this.#outsiders.peek(id)?.is === 'other'
     return heard.filter((id) => !isMet(id)).length
   }
 
   /** A node entered the roster. Unless a lookup found it, other new nodes may have joined with it, so its regions become stale. */
   onNewNode(id: NodeId): void {
-    if (this.#asking.of(id) === 0) this.#regions.markStale(this.#init.positionOf(id), this.#init.now())
+    if (this.#asking.of(id) === 0)
+      this.#regions.markStale(this.#init.positionOf(id), this.#init.now())
   }
 
   /** The roster has dropped a node to make room. */
@@ -241,7 +264,9 @@ export class Overlay {
         if (isFull) fullAt = now()
         const before = this.#neighbours
         this.#lookUpSelf(isFull, () =>
-          checkAfter(this.#neighbours === before ? Math.min(ms * CHECK_MS.factor, CHECK_MS.most) : ms)
+          checkAfter(
+            this.#neighbours === before ? Math.min(ms * CHECK_MS.factor, CHECK_MS.most) : ms
+          )
         )
       })
     this.#regions.clear()
@@ -291,7 +316,8 @@ export class Overlay {
 
   #fill(bucket: number): void {
     const { roster } = this.#init
-    const isContact = (peer: KnownPeer): boolean => peer.bucket === bucket && this.#wasSeen(peer, CONTACT_MS)
+    const isContact = (peer: KnownPeer): boolean =>
+      peer.bucket === bucket && this.#wasSeen(peer, CONTACT_MS)
     const until = (): boolean => [...roster.all()].filter(isContact).length >= BUCKET_CONTACTS
     if (until()) return
     if (!this.#bucketTargets.has(bucket))
@@ -320,7 +346,11 @@ export class Overlay {
   #dequeue(): void {
     if (this.#isDequeuing) return
     this.#isDequeuing = true
-    while (this.#queue.length > 0 && this.#running < this.#init.options.lookupsAtOnce && !this.#isStopped) {
+    while (
+      this.#queue.length > 0 &&
+      this.#running < this.#init.options.lookupsAtOnce &&
+      !this.#isStopped
+    ) {
       this.#running++
       this.#queue.shift()!()
     }
@@ -422,7 +452,9 @@ export class Overlay {
   #seedsFor(position: Uint8Array): readonly NodeId[] {
     const { table, connected, options } = this.#init
     const contacts = table(position)
-    return contacts.length >= options.paths ? contacts : [...contacts, ...connected().slice(0, options.k)]
+    return contacts.length >= options.paths
+      ? contacts
+      : [...contacts, ...connected().slice(0, options.k)]
   }
 
   /**
@@ -438,7 +470,8 @@ export class Overlay {
     retries = this.#outsiderOf(id) === 'silent' || this.#asking.of(id) > 0 ? [] : REACH_AGAIN_MS
   ): void {
     const { roster, ask, after, now } = this.#init
-    const isStranger = !roster.has(id) && this.#asking.of(id) === 0 && this.#outsiders.peek(id) === undefined
+    const isStranger =
+      !roster.has(id) && this.#asking.of(id) === 0 && this.#outsiders.peek(id) === undefined
     this.#asking.add(id, 1)
     const answered = (named: readonly NodeId[] | undefined): void => {
       this.#isAnswered ||= named !== undefined
@@ -456,8 +489,10 @@ export class Overlay {
       if (peer === undefined && named === undefined && pauseMs !== undefined)
         after(pauseMs, () => {
           if (this.#isStopped || roster.has(id)) return
-          const isMadeUp = namers().length > 0 && namers().every((namer) => this.#isDiscredited(namer))
-          if (target === this.#own || !isMadeUp) this.#ask(id, target, timeoutMs, namers, () => {}, later)
+          const isMadeUp =
+            namers().length > 0 && namers().every((namer) => this.#isDiscredited(namer))
+          if (target === this.#own || !isMadeUp)
+            this.#ask(id, target, timeoutMs, namers, () => {}, later)
         })
       done(named)
     }
@@ -466,7 +501,8 @@ export class Overlay {
 
   #mustConnect(id: NodeId, target: Target): boolean {
     const { stores, positionOf, roster, options } = this.#init
-    if (target === this.#own || this.#bucketTargets.values().some((one) => one === target)) return true
+    if (target === this.#own || this.#bucketTargets.values().some((one) => one === target))
+      return true
     return stores && roster.countNearer(positionOf(id)) <= options.k
   }
 
@@ -475,7 +511,11 @@ export class Overlay {
     const before = this.#credit.get(namer)
     const { alive = 0, dead = 0 } = before !== undefined && now() < before.until ? before : {}
     const until = now() + options.refreshMs
-    this.#credit.set(namer, { alive: alive + Number(isAlive), dead: dead + Number(!isAlive), until })
+    this.#credit.set(namer, {
+      alive: alive + Number(isAlive),
+      dead: dead + Number(!isAlive),
+      until
+    })
   }
 
   #isDiscredited(id: NodeId): boolean {
@@ -509,7 +549,9 @@ export class Overlay {
   #outsiderOf(id: NodeId): 'other' | 'silent' | undefined {
     const { now, options } = this.#init
     const outsider = this.#outsiders.peek(id)
-    return outsider && now() - outsider.at < OUTSIDER_REFRESHES * options.refreshMs ? outsider.is : undefined
+    return outsider && now() - outsider.at < OUTSIDER_REFRESHES * options.refreshMs
+      ? outsider.is
+      : undefined
   }
 
   #wasSeen({ connected, lastSeenMs, failingSinceMs }: KnownPeer, withinMs: Millis): boolean {

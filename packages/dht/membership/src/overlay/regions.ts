@@ -85,7 +85,9 @@ export class Regions {
     nowMs: number
   ): Freshness {
     const isSmallNetwork = countWithin(0) <= this.#bucketSize
-    const allKnownAt = isSmallNetwork ? Math.max(this.#allKnownAt, this.#smallNetworkAt) : this.#allKnownAt
+    const allKnownAt = isSmallNetwork
+      ? Math.max(this.#allKnownAt, this.#smallNetworkAt)
+      : this.#allKnownAt
     const allKnownAgeMs = nowMs - allKnownAt
     if (allKnownAgeMs <= this.#refreshMs) return 'fresh'
     let best: Freshness = allKnownAgeMs <= this.#refreshMs * DROP_AFTER ? 'stale' : 'none'
@@ -201,8 +203,15 @@ function sizeOf(length: number): number {
 }
 
 /** Something in a Kademlia bucket of the node at `position`. Each `salt` gives another target. */
-export function targetInBucket(position: Uint8Array, bucket: number, salt: string): Target | undefined {
-  return targetWithin({ length: bucket + 1, prefix: otherHalf(prefixOf(position, bucket + 1)) }, salt)
+export function targetInBucket(
+  position: Uint8Array,
+  bucket: number,
+  salt: string
+): Target | undefined {
+  return targetWithin(
+    { length: bucket + 1, prefix: otherHalf(prefixOf(position, bucket + 1)) },
+    salt
+  )
 }
 
 // The same region always gives the same target, so that two callers with the same gap share one lookup.
@@ -221,6 +230,7 @@ function otherHalf(prefix: number): number {
 
 function prefixOf(position: Uint8Array, bits: number): number {
   if (bits === 0) return 0
-  const first = ((position[0]! << 24) | (position[1]! << 16) | (position[2]! << 8) | position[3]!) >>> 0
+  const first =
+    ((position[0]! << 24) | (position[1]! << 16) | (position[2]! << 8) | position[3]!) >>> 0
   return first >>> (32 - bits)
 }

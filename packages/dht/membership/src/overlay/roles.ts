@@ -30,7 +30,11 @@ export interface RoleClaim {
   readonly agreed?: QuorumSettings
 }
 
-export const ALWAYS_HOME: RoleOptions = { stores: true, isNewcomer: () => false, isEstablished: () => false }
+export const ALWAYS_HOME: RoleOptions = {
+  stores: true,
+  isNewcomer: () => false,
+  isEstablished: () => false
+}
 
 /** Whether the node that sent `claim` counts as a visiting node, after the other one has sent `answer`. */
 export function isVisitorBy(claim: RoleClaim, answer: RoleClaim): boolean {
@@ -77,12 +81,18 @@ export class OwnRole {
   /** What this node says in its greeting to the peer. A known home is not told to wait, because it has merely restarted. */
   claimFor(peer: NodeId): RoleClaim {
     const { isNewcomer, isEstablished, isLate } = this.#options
-    const role = this.#isVisitor ? 'visitor' : !this.#isDecided && isNewcomer() ? 'newcomer' : undefined
+    const role = this.#isVisitor
+      ? 'visitor'
+      : !this.#isDecided && isNewcomer()
+        ? 'newcomer'
+        : undefined
     return {
       ...(role && { role }),
       ...(isLate?.() && { isLate: true }),
       ...(!this.#isKnownHome(peer) &&
-        (isEstablished() || (this.#isVisitor && this.#wasToldEstablished)) && { isEstablished: true })
+        (isEstablished() || (this.#isVisitor && this.#wasToldEstablished)) && {
+          isEstablished: true
+        })
     }
   }
 

@@ -100,7 +100,12 @@ export class Roster {
   }
 
   /** The node is connected, speaks Halley and can be dialled at `addresses`. Returns whether it is new. */
-  reached(id: NodeId, addresses: readonly string[], nowMs: number, source: Holder = NO_SOURCE): boolean {
+  reached(
+    id: NodeId,
+    addresses: readonly string[],
+    nowMs: number,
+    source: Holder = NO_SOURCE
+  ): boolean {
     const known = this.#peers.get(id)
     const machine = this.#init.machineOf?.(addresses) ?? id
     this.#init.onChanged?.()
@@ -146,7 +151,8 @@ export class Roster {
     const isOnlySighted = before?.isOnlySighted ?? true
     const isNew = this.reached(id, addresses, nowMs, source)
     const known = this.#peers.get(id)
-    if (known !== undefined) Object.assign(known, { connected: false, hasParted: true, isOnlySighted })
+    if (known !== undefined)
+      Object.assign(known, { connected: false, hasParted: true, isOnlySighted })
     return isNew
   }
 
@@ -167,7 +173,8 @@ export class Roster {
     this.#init.onChanged?.()
     known.failingSinceMs ??= nowMs
     const isGone =
-      nowMs - known.failingSinceMs >= forgetAfterMs || nowMs - known.lastSeenMs >= LONG_UNSEEN * forgetAfterMs
+      nowMs - known.failingSinceMs >= forgetAfterMs ||
+      nowMs - known.lastSeenMs >= LONG_UNSEEN * forgetAfterMs
     if (isGone) this.silent.set(id, nowMs)
     return isGone && this.#forget(known)
   }
@@ -191,7 +198,8 @@ export class Roster {
   /** How many homes share at least the first `bits` bits with a position. */
   countWithin(position: Uint8Array, bits: number): number {
     let count = this.hasSelf && sharedPrefixBits(position, this.#selfPosition) >= bits ? 1 : 0
-    for (const peer of this.#peers.values()) if (sharedPrefixBits(position, peer.position) >= bits) count++
+    for (const peer of this.#peers.values())
+      if (sharedPrefixBits(position, peer.position) >= bits) count++
     return count
   }
 

@@ -61,7 +61,11 @@ export type StandingEffect =
 export interface StandingInit {
   readonly self: NodeId
   readonly options: StandingOptions &
-    PeerRules & { readonly quorum: Quorum; readonly namedQuorum?: Quorum; readonly isVisitor?: boolean }
+    PeerRules & {
+      readonly quorum: Quorum
+      readonly namedQuorum?: Quorum
+      readonly isVisitor?: boolean
+    }
   readonly tenures: Tenures
   readonly isDown: (node: NodeId) => boolean
   /** Whether this node has started without any stored data. */
@@ -190,7 +194,10 @@ export class Standing {
 
   /** Whether the node became a home after the other. This node cannot tell for those that were there when it came. */
   cameAfter(node: NodeId, other: NodeId): boolean {
-    const [since, earlier] = [this.#init.tenures.homeSince(node), this.#init.tenures.homeSince(other)]
+    const [since, earlier] = [
+      this.#init.tenures.homeSince(node),
+      this.#init.tenures.homeSince(other)
+    ]
     if (since === undefined || earlier === undefined) return false
     return since > Math.max(earlier, this.#metHomesAt ?? since) + ARRIVAL_MS
   }
@@ -201,7 +208,8 @@ export class Standing {
    */
   isEarly(): boolean {
     const { self } = this.#init
-    if (this.#mayLackCopies || this.#role !== 'home' || !this.isHome(self) || !this.isNew(self)) return false
+    if (this.#mayLackCopies || this.#role !== 'home' || !this.isHome(self) || !this.isNew(self))
+      return false
     return !this.#missesQuorum
   }
 
@@ -248,7 +256,9 @@ export class Standing {
   get isEstablished(): boolean {
     const { probationMs, quorum } = this.#init.options
     if (this.#role === 'probation') return true
-    const settled = this.#homesUp.filter((node) => this.#isKnownFor(node, ESTABLISHED_AFTER * probationMs))
+    const settled = this.#homesUp.filter((node) =>
+      this.#isKnownFor(node, ESTABLISHED_AFTER * probationMs)
+    )
     return this.#isOpen && probationMs > 0 && settled.length >= quorum.n
   }
 
@@ -269,9 +279,12 @@ export class Standing {
     const { self, now } = this.#init
     const own = neighbours.find(({ id }) => id === self)
     if (own === undefined) return true
-    const holds = (one: Neighbour): boolean => one !== own && one.metAs !== 'empty' && !this.isHome(one.id)
+    const holds = (one: Neighbour): boolean =>
+      one !== own && one.metAs !== 'empty' && !this.isHome(one.id)
     if (now() <= (this.#metHomesAt ?? now()) + ARRIVAL_MS) return neighbours.some(holds)
-    return nearestTo(own.position, neighbours, ({ position }) => position, BUCKET_SIZE + 1).some(holds)
+    return nearestTo(own.position, neighbours, ({ position }) => position, BUCKET_SIZE + 1).some(
+      holds
+    )
   }
 
   /** A node has declared its role. If that is this node, and it became a visiting node without asking, the network is established: its probation begins. */
@@ -328,7 +341,8 @@ export class Standing {
     this.#isCutOff =
       this.#role === 'probation' &&
       homes === 0 &&
-      (this.#isCutOff || [...this.#neighbours.keys()].filter((node) => this.#init.isDown(node)).length >= n)
+      (this.#isCutOff ||
+        [...this.#neighbours.keys()].filter((node) => this.#init.isDown(node)).length >= n)
     if (homes >= this.#homesNeeded) this.#shortSince = undefined
     else if (this.#shortSince === undefined) this.#shortSince = this.#exploreAt = now()
   }
@@ -344,7 +358,13 @@ export class Standing {
       return emit({ type: 'placement.left', left: 0 })
     this.#role = 'leaving'
     const until = isForGood ? Number.POSITIVE_INFINITY : now() + HANDOVER_MS.most
-    this.#handover = { isForGood, until, checkAt: now(), left: Number.POSITIVE_INFINITY, movedAt: now() }
+    this.#handover = {
+      isForGood,
+      until,
+      checkAt: now(),
+      left: Number.POSITIVE_INFINITY,
+      movedAt: now()
+    }
     emit({ type: 'placement.declare', stores: false })
   }
 
@@ -361,14 +381,17 @@ export class Standing {
     const timeoutMs = hasSuccessor ? stalled : HANDOVER_MS.lonely
     const { until, movedAt, succeededAt = Number.NEGATIVE_INFINITY } = handover
     const isLate = now >= Math.min(until, Math.max(movedAt, succeededAt) + timeoutMs)
-    const isAwaited = now < succeededAt + INTRODUCTION_MS || (!hasSuccessor && this.#candidates.size > 0)
+    const isAwaited =
+      now < succeededAt + INTRODUCTION_MS || (!hasSuccessor && this.#candidates.size > 0)
     // When all nodes stop together, nobody is left to take anything.
     if (!isLate && (isAwaited || (left > 0 && homes > 0))) return
     this.#handover = undefined
     const { self, isDown, emit } = this.#init
-    const others = [...this.#neighbours.keys(), ...this.#candidates, ...this.#leaving.keys()].filter(
-      (node) => node !== self && !isDown(node) && !this.#neighbours.get(node)?.isOnlySighted
-    )
+    const others = [
+      ...this.#neighbours.keys(),
+      ...this.#candidates,
+      ...this.#leaving.keys()
+    ].filter((node) => node !== self && !isDown(node) && !this.#neighbours.get(node)?.isOnlySighted)
     if (left === 0) emit({ type: 'farewell', nodes: others })
     emit({ type: 'placement.left', left: hasSuccessor || handover.isForGood ? left : 0 })
   }
@@ -390,7 +413,8 @@ export class Standing {
       const isUrgent = now < (this.#shortSince ?? Number.NEGATIVE_INFINITY) + SHORTAGE_MS.most
       this.#exploreAt = now + (isUrgent ? EXPLORE_MS.short : EXPLORE_MS.usual)
       // A visiting node starts with one home. Its first request finds others, and should not share the machine with this search.
-      const isStarting = this.#role === 'visitor' && now < (this.#metHomesAt ?? now) + EXPLORE_MS.short
+      const isStarting =
+        this.#role === 'visitor' && now < (this.#metHomesAt ?? now) + EXPLORE_MS.short
       if (!isStarting) emit({ type: 'placement.explore' })
     }
     if (this.#handover === undefined || now < this.#handover.checkAt) return
@@ -414,8 +438,12 @@ export class Standing {
     const remaining = (endsAt - shortSince) / this.#init.options.probationMs
     // Homes that a new node has heard of, but not reached, may just be busy with a crowd. The whole crowd would then skip its probation.
     const mayBeSlow = this.#unmet >= this.#init.options.quorum.w && this.#leaving.size === 0
-    const joinedAt = mayBeSlow && this.#metHomesAt !== undefined ? this.#metHomesAt + MEETING_MS : shortSince
-    return Math.min(endsAt, Math.max(joinedAt, Math.ceil(shortSince + least + remaining * (most - least))))
+    const joinedAt =
+      mayBeSlow && this.#metHomesAt !== undefined ? this.#metHomesAt + MEETING_MS : shortSince
+    return Math.min(
+      endsAt,
+      Math.max(joinedAt, Math.ceil(shortSince + least + remaining * (most - least)))
+    )
   }
 
   get #metHomesAt(): Millis | undefined {
@@ -431,7 +459,9 @@ export class Standing {
   }
 
   get #homesUp(): NodeId[] {
-    return [...this.#neighbours.keys()].filter((node) => !this.#init.isDown(node) && !this.isVisitor(node))
+    return [...this.#neighbours.keys()].filter(
+      (node) => !this.#init.isDown(node) && !this.isVisitor(node)
+    )
   }
 
   get #otherHomesUp(): number {

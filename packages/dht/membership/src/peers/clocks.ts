@@ -10,7 +10,14 @@
 //
 // Without a majority, the node falls back on the last time that it had reason to trust, as NTP does in holdover. While its own clock
 // differs from that, it is in doubt, and does nothing that cannot be undone. The doubt ends when peers confirm the new time, or times out.
-import { CLOCK_SKEW_MS, type ClockSample, LruMap, type Millis, type NodeId, TIMED_PING } from '@halley/model'
+import {
+  CLOCK_SKEW_MS,
+  type ClockSample,
+  LruMap,
+  type Millis,
+  type NodeId,
+  TIMED_PING
+} from '@halley/model'
 
 /** A doubt ends after this time, so that a machine which has slept and finds no peers works again. */
 const DOUBT_MS = 600_000
@@ -64,7 +71,8 @@ export class PeerClocks {
 
   /** Asks at once, unless the peers so far confirm this node's clock. It may have started with a wrong one, or the first few peers may be wrong. */
   connected(peer: NodeId, now: Millis): void {
-    const isConfirmed = this.#agreedOffset !== undefined && skew(this.#agreedOffset, this.#ownOffset) === 0
+    const isConfirmed =
+      this.#agreedOffset !== undefined && skew(this.#agreedOffset, this.#ownOffset) === 0
     if (!isConfirmed) this.measure(peer, 0, now)
   }
 
@@ -129,7 +137,9 @@ export class PeerClocks {
     this.aheadBy(now, wall)
     const right = this.#agreedOffset ?? (this.#isOwnConfirmed() ? this.#ownOffset : undefined)
     if (right === undefined) return new Map()
-    const skews = this.#peerOffsets.entries().map(([peer, offset]) => [peer, skew(offset, right)] as const)
+    const skews = this.#peerOffsets
+      .entries()
+      .map(([peer, offset]) => [peer, skew(offset, right)] as const)
     return new Map(skews.filter(([, aheadMs]) => aheadMs !== 0))
   }
 
@@ -142,7 +152,10 @@ export class PeerClocks {
     if (this.#agreedOffset !== undefined) return ahead
     const offsets = [...this.samples.values()].map(offsetOf).sort((a, b) => a - b)
     const own = this.#ownOffset
-    const [lower = own, upper = own] = [offsets[(offsets.length - 1) >> 1], offsets[offsets.length >> 1]]
+    const [lower = own, upper = own] = [
+      offsets[(offsets.length - 1) >> 1],
+      offsets[offsets.length >> 1]
+    ]
     return skew(Math.min(Math.max(own, lower), upper), own)
   }
 
@@ -176,7 +189,10 @@ export class PeerClocks {
     this.aheadBy(now, wall)
     if (this.#peerOffsets.size === 0) return undefined
     if (this.#agreedOffset === undefined && this.#isOwnConfirmed()) return wall
-    return wall + Math.min(0, skew(this.#agreedOffset ?? Math.min(...this.#peerOffsets.values()), wall - now))
+    return (
+      wall +
+      Math.min(0, skew(this.#agreedOffset ?? Math.min(...this.#peerOffsets.values()), wall - now))
+    )
   }
 
   /**
@@ -188,14 +204,17 @@ export class PeerClocks {
   }
 
   #trust(offset: Millis): void {
-    if (this.#holdover?.forMs === DOUBT_MS) this.#leaptMs += Math.max(0, skew(offset, this.#holdover.offset))
+    if (this.#holdover?.forMs === DOUBT_MS)
+      this.#leaptMs += Math.max(0, skew(offset, this.#holdover.offset))
     this.#holdover = { offset, forMs: DOUBT_MS }
     this.#doubtedSince = undefined
   }
 
   /** Whether this node and the peers that agree with it are a majority. */
   #isOwnConfirmed(): boolean {
-    const agreeing = [...this.#peerOffsets.values()].filter((offset) => skew(offset, this.#ownOffset) === 0)
+    const agreeing = [...this.#peerOffsets.values()].filter(
+      (offset) => skew(offset, this.#ownOffset) === 0
+    )
     return 2 * (agreeing.length + 1) > this.#peerOffsets.size + 1
   }
 

@@ -58,7 +58,11 @@ export class Coordinates {
 
   /** The coordinate as it is sent to other nodes. */
   get own(): Coordinate {
-    this.#rounded ??= roundCoordinate({ vector: this.#vector, height: this.#height, error: this.#error })
+    this.#rounded ??= roundCoordinate({
+      vector: this.#vector,
+      height: this.#height,
+      error: this.#error
+    })
     return this.#rounded
   }
 
@@ -91,7 +95,9 @@ export class Coordinates {
   #move(away: readonly number[], flat: number, expected: number, by: number): void {
     if (flat === 0) return this.#moveApart(by)
     for (let at = 0; at < COORDINATE_DIMENSIONS; at++)
-      this.#vector[at] = clamp((this.#vector[at] as number) + (by * (away[at] as number)) / expected)
+      this.#vector[at] = clamp(
+        (this.#vector[at] as number) + (by * (away[at] as number)) / expected
+      )
     // The heights of both ends add up, because every message goes down at one end and up at the other.
     const height = this.#height + (by * (expected - flat)) / expected
     this.#height = Math.min(Math.max(height, MIN_HEIGHT), COORDINATE_MS)

@@ -13,7 +13,14 @@
 //
 // A wrong suspicion costs little: another node takes the peer's copy, and hands it over a moment later. A late one costs every request its
 // timeout.
-import { type Cancel, Counts, type Deadline, Deadlines, type Millis, type NodeId } from '@halley/model'
+import {
+  type Cancel,
+  Counts,
+  type Deadline,
+  Deadlines,
+  type Millis,
+  type NodeId
+} from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 import { LIVENESS_COUNTS } from '../counts.ts'
 
@@ -100,7 +107,11 @@ export class Liveness {
       else if (down.missed) this.#probe(peer, down, now)
       else {
         down.dormant = true
-        down.cancel = this.#deadlines.set(down.since + forgetAfterMs + 1, 'forget a silent peer', peer)
+        down.cancel = this.#deadlines.set(
+          down.since + forgetAfterMs + 1,
+          'forget a silent peer',
+          peer
+        )
       }
     }
   }

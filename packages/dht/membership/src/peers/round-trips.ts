@@ -106,9 +106,14 @@ export class RoundTrips {
   }
 
   /** A peer sent a pong. Returns how long the round trip took, unless the pong was not asked for or came too late. */
-  answered(from: NodeId, { id, coordinates }: Message & { type: 'pong' }, now: Millis): Millis | undefined {
+  answered(
+    from: NodeId,
+    { id, coordinates }: Message & { type: 'pong' },
+    now: Millis
+  ): Millis | undefined {
     const peer = this.#peers.get(from)
-    if (peer?.asked === undefined || peer.asked.id !== id || coordinates === undefined) return undefined
+    if (peer?.asked === undefined || peer.asked.id !== id || coordinates === undefined)
+      return undefined
     const took = now - peer.asked.at
     peer.asked = undefined
     peer.unanswered = 0
@@ -122,7 +127,9 @@ export class RoundTrips {
   }
 
   deadline(): Deadline | undefined {
-    return this.#dueAt === undefined ? undefined : { at: this.#dueAt, reason: 'measure a round trip' }
+    return this.#dueAt === undefined
+      ? undefined
+      : { at: this.#dueAt, reason: 'measure a round trip' }
   }
 
   tick(now: Millis): void {

@@ -30,7 +30,8 @@ export class Shares {
 
   hasRoomFor(holders: readonly Holder[]): boolean {
     const free = this.#capacity - this.#taken
-    const multipleOf = (holder: Holder): number => MULTIPLES[holder.startsWith('peer') ? 'peer' : 'address']
+    const multipleOf = (holder: Holder): number =>
+      MULTIPLES[holder.startsWith('peer') ? 'peer' : 'address']
     return free > 0 && holders.every((holder) => this.#held.of(holder) < multipleOf(holder) * free)
   }
 

@@ -82,6 +82,7 @@ function groupOf(id: NodeId): number {
 }
 
 function sameGroup(a: Uint8Array, b: Uint8Array, group: number): boolean {
-  for (let at = group * GROUP_BYTES; at < (group + 1) * GROUP_BYTES; at++) if (a[at] !== b[at]) return false
+  for (let at = group * GROUP_BYTES; at < (group + 1) * GROUP_BYTES; at++)
+    if (a[at] !== b[at]) return false
   return true
 }

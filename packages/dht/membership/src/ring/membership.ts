@@ -26,7 +26,13 @@ import type { MembershipOptions } from '../options.ts'
 import { Departure, type DepartureEffect, type DeparturePhase } from './departure.ts'
 import { Gossip } from './gossip.ts'
 import { Members } from './members.ts'
-import { correctedRecord, leftRecord, ownRecord, type Profile, refusalToLeave } from './own-record.ts'
+import {
+  correctedRecord,
+  leftRecord,
+  ownRecord,
+  type Profile,
+  refusalToLeave
+} from './own-record.ts'
 import { Ring } from './ring.ts'
 
 export interface MembershipInit {
@@ -54,7 +60,11 @@ export type MembershipEffect =
   /** Writes the membership to the disk, one at a time. Answered by `stored` or `unstored`. */
   | { readonly type: 'membership.store'; readonly membership: Stored }
   /** Where a member can be reached. */
-  | { readonly type: 'peer.addresses'; readonly peer: NodeId; readonly addresses: readonly string[] }
+  | {
+      readonly type: 'peer.addresses'
+      readonly peer: NodeId
+      readonly addresses: readonly string[]
+    }
   /** The ring has changed, so keys may have other replicas. */
   | { readonly type: 'moved' }
   | DepartureEffect
@@ -196,7 +206,8 @@ export class Membership {
   // ── time ──
 
   deadline(): Deadline | undefined {
-    if (this.#storeAt !== undefined) return { at: this.#storeAt, reason: 'store the membership again' }
+    if (this.#storeAt !== undefined)
+      return { at: this.#storeAt, reason: 'store the membership again' }
     if (!this.#isOwnDurable) return undefined
     return earliest(this.#gossip.deadline(), this.#departure.deadline())
   }

@@ -67,5 +67,7 @@ export function refusalToLeave(
 }
 
 function isSameProfile(a: Profile, b: Profile): boolean {
-  return a.weight === b.weight && a.zone === b.zone && a.addresses.join(' ') === b.addresses.join(' ')
+  return (
+    a.weight === b.weight && a.zone === b.zone && a.addresses.join(' ') === b.addresses.join(' ')
+  )
 }

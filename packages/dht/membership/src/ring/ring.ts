@@ -62,7 +62,9 @@ export class Ring implements Ranges {
   /** Builds the ring from these members. Returns whether it has changed. */
   make(members: readonly RingMember[]): boolean {
     const sorted = [...members].sort((a, b) => (a.id < b.id ? -1 : 1))
-    const fingerprint = JSON.stringify(sorted.map(({ id, weight, zone }) => [id, weight, zone ?? null]))
+    const fingerprint = JSON.stringify(
+      sorted.map(({ id, weight, zone }) => [id, weight, zone ?? null])
+    )
     if (fingerprint === this.#fingerprint) return false
     this.#fingerprint = fingerprint
     const zones = [...new Set(sorted.map(({ zone }) => zone))]
@@ -130,7 +132,9 @@ export class Ring implements Ranges {
   }
 
   #count(n: number): Map<NodeId, Share> {
-    const shares = new Map<NodeId, Share>(this.#bidders.map(({ id }) => [id, { first: 0, homes: 0 }]))
+    const shares = new Map<NodeId, Share>(
+      this.#bidders.map(({ id }) => [id, { first: 0, homes: 0 }])
+    )
     for (let partition = 0; partition < this.partitions; partition++) {
       for (const [at, id] of this.listOf(partition).slice(0, n).entries()) {
         const share = shares.get(id) as Share

@@ -57,7 +57,10 @@ const ROUNDS = 3
 /** SHA-256 of the id, as eight numbers of 32 bits. */
 function constantsOf(id: NodeId): Int32Array {
   const digest = sha256(id)
-  return Int32Array.from({ length: 8 }, (_, at) => Number.parseInt(digest.slice(8 * at, 8 * at + 8), 16) | 0)
+  return Int32Array.from(
+    { length: 8 },
+    (_, at) => Number.parseInt(digest.slice(8 * at, 8 * at + 8), 16) | 0
+  )
 }
 
 function finalized(word: number): number {

@@ -88,7 +88,8 @@ export class Deadlines<T> {
       const run = this.#runs[at] as Run<T>
       this.#cancelled -= run.dropCancelled()
       if (run.first === undefined) this.#runs.splice(at--, 1)
-      else if (earliest === undefined || isEarlier(run.first, earliest.first as Entry<T>)) earliest = run
+      else if (earliest === undefined || isEarlier(run.first, earliest.first as Entry<T>))
+        earliest = run
     }
     return earliest
   }

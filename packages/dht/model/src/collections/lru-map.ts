@@ -85,7 +85,8 @@ export class LruMap<K, V> {
   /** The least recently used first. */
   values(): Iterable<V> {
     const values: V[] = []
-    for (let entry = this.#oldest; entry !== undefined; entry = entry.newer) values.push(entry.value as V)
+    for (let entry = this.#oldest; entry !== undefined; entry = entry.newer)
+      values.push(entry.value as V)
     return values
   }
 

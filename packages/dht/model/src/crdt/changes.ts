@@ -124,11 +124,13 @@ class Recorder {
       const id = idOf(key)
       const entry = before.get(id) ?? newNode(key)
       const written = place.written?.entries.get(id)
-      const isUntouchedElement = container.type === 'set' && written === undefined && entry.marks.length > 0
+      const isUntouchedElement =
+        container.type === 'set' && written === undefined && entry.marks.length > 0
       if (!isUntouchedElement) {
         const isInMap = place.isInMap || container.type === 'map'
         const writes = this.#kind === 'baseline' && isInMap ? writesOf(entry, place) : place.writes
-        if (this.#entry(entry, node, container, part, { written, isInMap, writes })) hasWritten = true
+        if (this.#entry(entry, node, container, part, { written, isInMap, writes }))
+          hasWritten = true
       }
       if (!isEmpty(entry)) after.set(id, entry)
       else before.delete(id)
@@ -148,20 +150,30 @@ class Recorder {
     return hasWritten
   }
 
-  #entry(node: TreeNode, parent: TreeNode, container: Declaration, value: Part, place: Place): boolean {
+  #entry(
+    node: TreeNode,
+    parent: TreeNode,
+    container: Declaration,
+    value: Part,
+    place: Place
+  ): boolean {
     const declaration = typeOfEntry(container, node.key)
     // A field is there by its declaration. Any other entry is there only because it was written.
     const isField = container.type === 'record' && declaration !== UNDECLARED
     const isWritten =
-      place.written?.isWritten === true || this.#kind === 'restore' || (!isField && !isPresent(node))
+      place.written?.isWritten === true ||
+      this.#kind === 'restore' ||
+      (!isField && !isPresent(node))
     if (declaration.type === 'counter')
       return this.#count(node, declaration.initial, value as number, isWritten, place)
     if (!isContainer(declaration)) {
       const rank = parent === this.#root && !isField ? this.#rankOfUndeclared(node) : this.#write.at
       return this.#assign(node, declaration, value, isWritten, rank, place)
     }
-    const hasWrittenInside = container.type !== 'set' && this.entries(node, declaration, value, place)
-    if (isField || !(isWritten || (hasWrittenInside && this.#kind !== 'baseline'))) return hasWrittenInside
+    const hasWrittenInside =
+      container.type !== 'set' && this.entries(node, declaration, value, place)
+    if (isField || !(isWritten || (hasWrittenInside && this.#kind !== 'baseline')))
+      return hasWrittenInside
     node.marks = marksOf(place.writes, 0, undefined)
     this.#repeatFields(node, declaration)
     return true
@@ -172,11 +184,18 @@ class Recorder {
     return this.#kind === 'creation' ? 0 : this.#write.at
   }
 
-  #count(node: TreeNode, initial: number, value: number, isWritten: boolean, place: Place): boolean {
+  #count(
+    node: TreeNode,
+    initial: number,
+    value: number,
+    isWritten: boolean,
+    place: Place
+  ): boolean {
     if (value === countOf(node, initial) && !isWritten) return false
     const base = baseOf(node, initial)
     // After an overflow, no difference would give the value exactly.
-    if (!Number.isSafeInteger(base + sumOf(node.spans))) node.spans = asRemoved(node.spans, this.#write)
+    if (!Number.isSafeInteger(base + sumOf(node.spans)))
+      node.spans = asRemoved(node.spans, this.#write)
     const difference = value - (base + sumOf(node.spans))
     if (this.#kind === 'baseline' || this.#kind === 'restore')
       node.marks = marksOf(place.writes, 0, base + difference)
@@ -200,7 +219,8 @@ class Recorder {
     if (!isWritten && areEqualParts(valueOfNode(node, declaration), value)) return false
     const [winner] = node.marks
     if (this.#kind !== 'baseline') node.marks = marksOf(place.writes, rank, value)
-    else node.marks = winner === undefined ? marksOf(place.writes, 0, value) : [{ ...winner, value }]
+    else
+      node.marks = winner === undefined ? marksOf(place.writes, 0, value) : [{ ...winner, value }]
     return true
   }
 

@@ -226,14 +226,18 @@ export function readHeadOfTree(bookkeeping: Uint8Array): Head {
     throw new WireError('the last write is not the latest')
   const last = openWrite(lastAt)
   const isSealed = seal > SEAL.open && first > 0
-  const lineOfLast = isSealed ? writers.addLast(actor, first, lastAt, seal === SEAL.alone) : last.line
+  const lineOfLast = isSealed
+    ? writers.addLast(actor, first, lastAt, seal === SEAL.alone)
+    : last.line
   const places = new Map(stored.map((line) => [line, writers.place(line)]))
   if (isSealed || seal === SEAL.open) places.set(last.line, lineOfLast)
   const { lines } = writers
   return {
     declaration,
     node: bookkeeping.subarray(from.at),
-    keepsLines: stored.every((line, at) => places.get(line) === lines[at] && line.from === lines[at]?.from),
+    keepsLines: stored.every(
+      (line, at) => places.get(line) === lines[at] && line.from === lines[at]?.from
+    ),
     read(node, state) {
       const reader = new Reader(node)
       const root = new NodeReader(reader, stored, last, places).node(null, declaration, state)
@@ -248,7 +252,13 @@ function readLine(from: Reader): Line {
   const first = from.varint('a counter')
   const since = from.varint('a stamp', 0, LAST_STAMP)
   const start = since + from.varint('a stamp', 0, LAST_STAMP - since)
-  const line = { actor, first, since, from: start, to: start + from.varint('a stamp', 0, LAST_STAMP - start) }
+  const line = {
+    actor,
+    first,
+    since,
+    from: start,
+    to: start + from.varint('a stamp', 0, LAST_STAMP - start)
+  }
   const digits = isArchive(line) ? [0, databaseOf('0'.repeat(ACTOR_DIGITS)).length] : [ACTOR_DIGITS]
   if (!digits.includes(actor.length)) throw new WireError('an actor is invalid')
   return line
@@ -274,7 +284,8 @@ class NodeReader {
     const entries = hasEntries(declaration) ? this.#entries(declaration, value) : undefined
     const count = this.#from.varint('the number of marks', 0, MOST_MARKS)
     const marks: Mark[] = []
-    for (let index = 0; index < count; index++) marks.push(this.#mark(declaration, value, index === 0))
+    for (let index = 0; index < count; index++)
+      marks.push(this.#mark(declaration, value, index === 0))
     return {
       key,
       marks: count === 0 ? NO_MARKS : marks,
@@ -291,7 +302,8 @@ class NodeReader {
         throw new WireError('a key is invalid')
       const entry = this.node(key, typeOfEntry(container, key), part)
       const isHidden = container.type === 'map' && part === undefined
-      if (isHidden && entry.marks.length > 0) throw new WireError('an entry is missing from its map')
+      if (isHidden && entry.marks.length > 0)
+        throw new WireError('an entry is missing from its map')
       if (!isEmpty(entry)) entries.set(idOf(key), entry)
     }
     const shown = entriesOf(value)
@@ -310,7 +322,8 @@ class NodeReader {
     const { line: stored, at } = this.#write()
     const line = this.#place(stored)
     if (isContainer(declaration)) return { line, at, rank: 0, value: undefined }
-    if (declaration.type === 'counter') return { line, at, rank: 0, value: this.#number(this.#from.byte()) }
+    if (declaration.type === 'counter')
+      return { line, at, rank: 0, value: this.#number(this.#from.byte()) }
     const age = this.#from.varint('a rank', 0, at)
     const form = isWinner ? AS_WINNER : this.#from.byte()
     const value = form === AS_WINNER ? ofWinner : form === NO_VALUE ? undefined : this.#value()
@@ -327,7 +340,10 @@ class NodeReader {
       return { line, from: start, at, sum, removedAt }
     })
     const placed = moved(spans, this.#place)
-    if (placed.length > SPANS_OF_LINE && byLine(placed).some(({ length }) => length > SPANS_OF_LINE))
+    if (
+      placed.length > SPANS_OF_LINE &&
+      byLine(placed).some(({ length }) => length > SPANS_OF_LINE)
+    )
       throw new WireError('a line has too many spans')
     const line = this.#places.get(this.#last.line)
     return line === undefined ? placed : withoutTombstones(placed, { line, at: this.#last.at })
@@ -337,7 +353,10 @@ class NodeReader {
     const code = this.#from.varint('a write', 0, FIRST_LINE + this.#lines.length - 1)
     const line = this.#lines[code - FIRST_LINE]
     if (line !== undefined)
-      this.#previous = { line, at: line.from + this.#from.varint('a stamp', 0, line.to - line.from) }
+      this.#previous = {
+        line,
+        at: line.from + this.#from.varint('a stamp', 0, line.to - line.from)
+      }
     else if (code === LAST_WRITE) this.#previous = this.#last
     if (this.#previous === undefined || !this.#places.has(this.#previous.line))
       throw new WireError('a write has no line')

@@ -10,7 +10,14 @@
 //
 // Riak keeps no such tombstone. There the result is 5 or 2, depending on which node has taken the increment.
 import type { Millis } from '../time.ts'
-import { haveOnePeriod, isArchive, isGlobalArchive, type Line, PARTITION_MS, type Write } from './writers.ts'
+import {
+  haveOnePeriod,
+  isArchive,
+  isGlobalArchive,
+  type Line,
+  PARTITION_MS,
+  type Write
+} from './writers.ts'
 
 /** The increments of a line from the stamp `from` to the stamp `at`. Two spans of a line are disjoint, or one contains the other. */
 export interface Span extends Write {
@@ -134,8 +141,11 @@ export function mergeSpans(a: Side, b: Side, place: (line: Line) => Line): Spans
       ofLine.some((other) => other.side !== span.side && overlaps(other, span))
     const kept = ofLine.filter((span) => !span.isSeen || isShared(span))
     // A removal that has seen the last increment of a span has seen them all, even if its side has not summed them up.
-    const removalOf = ({ at }: Span) => kept.find((other) => other.at === at && isTombstone(other))?.removedAt
-    return outermost(kept.map((span) => ({ ...span, removedAt: span.removedAt ?? removalOf(span) })))
+    const removalOf = ({ at }: Span) =>
+      kept.find((other) => other.at === at && isTombstone(other))?.removedAt
+    return outermost(
+      kept.map((span) => ({ ...span, removedAt: span.removedAt ?? removalOf(span) }))
+    )
   }
   return summedUp(byLine([...candidatesOf(a), ...candidatesOf(b)]).flatMap(mergeLine))
 }

@@ -44,7 +44,8 @@ export function isDeclaration(value: unknown): value is RecordDeclaration {
 function isType(value: unknown, depth: number): boolean {
   if (!isPlainObject(value) || depth > DEPTH) return false
   const { formerNames = [] } = value
-  if (!Array.isArray(formerNames) || !formerNames.every((name) => typeof name === 'string')) return false
+  if (!Array.isArray(formerNames) || !formerNames.every((name) => typeof name === 'string'))
+    return false
   switch (value.type) {
     case 'counter':
       return Number.isSafeInteger(value.initial)
@@ -54,11 +55,16 @@ function isType(value: unknown, depth: number): boolean {
     case 'latest':
       return true
     case 'set':
-      return value.initial === undefined || (Array.isArray(value.initial) && value.initial.every(isKey))
+      return (
+        value.initial === undefined || (Array.isArray(value.initial) && value.initial.every(isKey))
+      )
     case 'map':
       return isType(value.of, depth + 1)
     case 'record':
-      return isPlainObject(value.fields) && Object.values(value.fields).every((one) => isType(one, depth + 1))
+      return (
+        isPlainObject(value.fields) &&
+        Object.values(value.fields).every((one) => isType(one, depth + 1))
+      )
     default:
       return false
   }
@@ -87,7 +93,10 @@ export function entriesOf(value: Part): (readonly [EntryKey, Part?])[] {
 }
 
 /** The inverse of `entriesOf`. The keys are distinct. */
-export function containerOf({ type }: Declaration, entries: readonly (readonly [EntryKey, Part?])[]): Value {
+export function containerOf(
+  { type }: Declaration,
+  entries: readonly (readonly [EntryKey, Part?])[]
+): Value {
   if (type === 'record') return Object.fromEntries(entries) as Value
   const items = type === 'map' ? entries.flat() : entries.map(([key]) => key)
   return boxedCollection(items as Value[], type === 'map') as Value
@@ -136,15 +145,20 @@ export function checkGrowth(declaration: RecordDeclaration, state: Value, bytes:
   const weightOf = (record: RecordDeclaration): number =>
     weights.getOrInsertComputed(
       record,
-      () => encodeValue(initialOf(record), 'the initial values', Infinity).length + countFields(record)
+      () =>
+        encodeValue(initialOf(record), 'the initial values', Infinity).length + countFields(record)
     )
   let room = FREE_BYTES + GROWTH * bytes
   const visit = (type: Declaration, value: Part, isInRecord: boolean): void => {
     if (type.type !== 'map' && type.type !== 'record') return
     if (type.type === 'record' && !isInRecord) room -= weightOf(type)
     if (room < 0)
-      throw new ModelError('VALUE_INVALID', 'the entries of a crdt.map() lack most of their declared fields')
-    for (const [key, part] of entriesOf(value)) visit(typeOfEntry(type, key), part, type.type === 'record')
+      throw new ModelError(
+        'VALUE_INVALID',
+        'the entries of a crdt.map() lack most of their declared fields'
+      )
+    for (const [key, part] of entriesOf(value))
+      visit(typeOfEntry(type, key), part, type.type === 'record')
   }
   visit(declaration, state, true)
 }
@@ -186,15 +200,20 @@ function problemIn(declaration: Declaration, value: Part): string | undefined {
       if (!(value instanceof Map)) return wrong('a Map')
       return problemInEntries(declaration, entriesOf(value))
     case 'record': {
-      if (!isPlainObject(value)) return ` is ${describe(value)}, but it is declared as a plain object`
-      const own = (name: string): Part => (Object.hasOwn(value, name) ? (value[name] as Value) : undefined)
+      if (!isPlainObject(value))
+        return ` is ${describe(value)}, but it is declared as a plain object`
+      const own = (name: string): Part =>
+        Object.hasOwn(value, name) ? (value[name] as Value) : undefined
       const fields = Object.keys(declaration.fields).map((name) => [name, own(name)] as const)
       return problemInEntries(declaration, fields)
     }
   }
 }
 
-function problemInEntries(container: Declaration, entries: ReturnType<typeof entriesOf>): string | undefined {
+function problemInEntries(
+  container: Declaration,
+  entries: ReturnType<typeof entriesOf>
+): string | undefined {
   for (const [key, part] of entries) {
     if (!isKey(key)) return ` has a key ${NOT_A_KEY}`
     const problem = problemIn(typeOfEntry(container, key), part)
@@ -206,12 +225,14 @@ function problemInEntries(container: Declaration, entries: ReturnType<typeof ent
   return undefined
 }
 
-const NOT_A_KEY = 'that is an object, which no later call could find. Use a string or a number as its id'
+const NOT_A_KEY =
+  'that is an object, which no later call could find. Use a string or a number as its id'
 
 function describe(value: Part): string {
   if (value === undefined) return 'missing'
   if (Number.isSafeInteger(value)) return 'a whole number'
-  if (typeof value === 'number') return Number.isInteger(value) ? 'a number beyond 53 bits' : 'a fraction'
+  if (typeof value === 'number')
+    return Number.isInteger(value) ? 'a number beyond 53 bits' : 'a fraction'
   if (typeof value !== 'object') return `a ${typeof value}`
   if (value === null) return 'null'
   if (Array.isArray(value)) return 'an array'

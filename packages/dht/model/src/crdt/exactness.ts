@@ -7,7 +7,14 @@
 import { sha256 } from '../key.ts'
 import { type EntryKey, typeOfEntry, UNDECLARED } from './declaration.ts'
 import { ACTOR_DIGITS } from './stored.ts'
-import { areEqualParts, bytesOfPart, type Mark, NO_MARKS, type Tree, type TreeNode } from './tree.ts'
+import {
+  areEqualParts,
+  bytesOfPart,
+  type Mark,
+  NO_MARKS,
+  type Tree,
+  type TreeNode
+} from './tree.ts'
 import type { Write } from './writers.ts'
 
 const UPGRADE_PREFIX = 'ffffffff'
@@ -45,15 +52,21 @@ function hasOwnUpgrade({ writers }: Tree, other: Tree): boolean {
   const actors = new Set(other.writers.lines.map(({ actor }) => actor))
   return writers.lines.some(
     (line) =>
-      line.actor.startsWith(UPGRADE_PREFIX) && !actors.has(line.actor) && !isSeen({ line, at: line.to })
+      line.actor.startsWith(UPGRADE_PREFIX) &&
+      !actors.has(line.actor) &&
+      !isSeen({ line, at: line.to })
   )
 }
 
 /** The nodes of a tree as they are now. Recording a change replaces a node's arrays. */
-export type Snapshot = readonly (Pick<TreeNode, 'marks' | 'spans'> & { readonly path: EntryKey[] })[]
+export type Snapshot = readonly (Pick<TreeNode, 'marks' | 'spans'> & {
+  readonly path: EntryKey[]
+})[]
 
 export function snapshotOf({ marks, spans, entries }: TreeNode, path: EntryKey[] = []): Snapshot {
-  const inner = [...(entries?.values() ?? [])].flatMap((entry) => snapshotOf(entry, [...path, entry.key]))
+  const inner = [...(entries?.values() ?? [])].flatMap((entry) =>
+    snapshotOf(entry, [...path, entry.key])
+  )
   return marks.length + spans.length === 0 ? inner : [{ marks, spans, path }, ...inner]
 }
 
@@ -68,11 +81,13 @@ export function actorOfUpgrade(before: Snapshot, after: Snapshot, origin = ''): 
       [marks, spans].some((list) => list.length > 0 && !lists.has(list))
     )
   }
-  const named = (writes: readonly Write[]): string => writes.map(({ line, at }) => line.actor + at).join()
+  const named = (writes: readonly Write[]): string =>
+    writes.map(({ line, at }) => line.actor + at).join()
   const effects = [
     ...onlyIn(before, after).map(({ marks, spans }) => named([...marks, ...spans])),
     ...onlyIn(after, before).map(
-      ({ path, marks, spans }) => bytesOfPart([...path, marks[0]?.value ?? null]).toBase64() + named(spans)
+      ({ path, marks, spans }) =>
+        bytesOfPart([...path, marks[0]?.value ?? null]).toBase64() + named(spans)
     )
   ]
   return (UPGRADE_PREFIX + sha256(origin + effects.sort().join('\n'))).slice(0, ACTOR_DIGITS)

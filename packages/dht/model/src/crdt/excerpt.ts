@@ -10,7 +10,14 @@ import { areSameBytes, areSameRuns, joined } from '../wire/bytes.ts'
 import { Reader, WireError } from '../wire/reader.ts'
 import { Writer } from '../wire/writer.ts'
 import type { WrittenNode } from './changes.ts'
-import { type Declaration, type EntryKey, idOf, isContainer, typeOfEntry, UNDECLARED } from './declaration.ts'
+import {
+  type Declaration,
+  type EntryKey,
+  idOf,
+  isContainer,
+  typeOfEntry,
+  UNDECLARED
+} from './declaration.ts'
 
 /** A part of the plain state before and after a handler, in CBOR, and its node (codec.ts) before. */
 export interface Parts {
@@ -33,7 +40,11 @@ const UNCHANGED = encodeValue('\0unchanged')
 const whole = (parts: Parts): Excerpt => ({ ...parts, restore: (node) => node })
 
 /** @throws WireError, ModelError if the node does not belong to the part */
-export function excerptOf(declaration: Declaration, parts: Parts, written: WrittenNode | undefined): Excerpt {
+export function excerptOf(
+  declaration: Declaration,
+  parts: Parts,
+  written: WrittenNode | undefined
+): Excerpt {
   if (parts.before.length < SMALL_BYTES) return whole(parts)
   if (declaration === UNDECLARED && areSameBytes(parts.before, parts.after))
     return whole({ ...parts, before: UNCHANGED, after: UNCHANGED })
@@ -67,9 +78,16 @@ function ofRecord(
     cut.set(name, field)
     return frames.withNode(at, field.node)
   })
-  const plain = (entries: Entries, indices: Map<string, number>, side: 'before' | 'after'): Uint8Array =>
+  const plain = (
+    entries: Entries,
+    indices: Map<string, number>,
+    side: 'before' | 'after'
+  ): Uint8Array =>
     entries.with(
-      [...indices].map(([name, index]) => [entries.key(index), cut.get(name)?.[side] ?? entries.value(index)])
+      [...indices].map(([name, index]) => [
+        entries.key(index),
+        cut.get(name)?.[side] ?? entries.value(index)
+      ])
     )
   return {
     before: plain(before, was, 'before'),
@@ -95,7 +113,11 @@ function ofCollection(
   const writtenKeys = new Set(
     [...(written?.entries.values() ?? [])].map(({ key }) => hashOf(encodeValue(key)))
   )
-  const kept = { before: [] as Uint8Array[][], after: [] as Uint8Array[][], nodes: [] as Uint8Array[] }
+  const kept = {
+    before: [] as Uint8Array[][],
+    after: [] as Uint8Array[][],
+    nodes: [] as Uint8Array[]
+  }
   const places: Place[] = []
   let [next, runFrom] = [0, 0]
   for (let at = 0; at <= before.count; at++) {
@@ -116,7 +138,11 @@ function ofCollection(
     if (isPair && areSameBytes(key, after.key(next))) {
       const name = decodeBoxed(key) as EntryKey
       const parts = { before: before.value(at), after: after.value(next++), node: frames.node(at) }
-      const entry = excerptOf(typeOfEntry(declaration, name), parts, written?.entries.get(idOf(name)))
+      const entry = excerptOf(
+        typeOfEntry(declaration, name),
+        parts,
+        written?.entries.get(idOf(name))
+      )
       kept.before.push([key, entry.before])
       kept.after.push([key, entry.after])
       kept.nodes.push(frames.withNode(at, entry.node))
@@ -147,14 +173,17 @@ function restored(node: Uint8Array, places: readonly Place[], count: number): Ui
   const pieces = places.map((place) => {
     if (place instanceof Uint8Array) return place
     at++
-    return place === undefined ? frames.run(at, at + 1) : frames.withNode(at, place.restore(frames.node(at)))
+    return place === undefined
+      ? frames.run(at, at + 1)
+      : frames.withNode(at, place.restore(frames.node(at)))
   })
   return frames.with(pieces, count)
 }
 
 function hashOf(bytes: Uint8Array, start = 0, end = bytes.length): number {
   let hash = 0
-  for (let at = start; at < end; at++) hash = (Math.imul(hash, 31) + (bytes[at] as number)) & 0x3fff_ffff
+  for (let at = start; at < end; at++)
+    hash = (Math.imul(hash, 31) + (bytes[at] as number)) & 0x3fff_ffff
   return hash
 }
 
@@ -171,7 +200,8 @@ class Entries {
   static of(declaration: Declaration, bytes: Uint8Array): Entries | undefined {
     if (!isContainer(declaration)) return undefined
     const first = readHead(bytes, 0)
-    if (declaration.type === 'record') return first.major === MAJOR.map ? new Entries(bytes, 0) : undefined
+    if (declaration.type === 'record')
+      return first.major === MAJOR.map ? new Entries(bytes, 0) : undefined
     const hasTag = first.major === MAJOR.tag && first.argument === CBOR_TAG[declaration.type]
     return hasTag ? new Entries(bytes, first.end) : undefined
   }

@@ -29,7 +29,10 @@ function fieldsOf(type: Declaration | undefined): Map<string, Declaration> {
 }
 
 /** @param before undefined if the former code has no types, or if they are unknown */
-export function renamesBetween(before: Declaration | undefined, after: Declaration | undefined): Renames {
+export function renamesBetween(
+  before: Declaration | undefined,
+  after: Declaration | undefined
+): Renames {
   const [former, next] = [fieldsOf(before), fieldsOf(after)]
   const renames = new Map<EntryKey, string>()
   // A rollback takes a rename back.
@@ -70,9 +73,15 @@ export function renamedState(
 }
 
 /** The data may not fit `after` yet. For example, earlier code may have kept a map as a plain object. */
-function renamedPart(part: Part, before: Declaration, after: Declaration, renamesOf: RenamesOf): Part {
+function renamedPart(
+  part: Part,
+  before: Declaration,
+  after: Declaration,
+  renamesOf: RenamesOf
+): Part {
   const isMap = after.type === 'map' && part instanceof Map
-  if (!isMap && !(isPlainObject(part) && (after.type === 'map' || after.type === 'record'))) return part
+  if (!isMap && !(isPlainObject(part) && (after.type === 'map' || after.type === 'record')))
+    return part
   const renames = renamesOf(before, after)
   const sources = new Map<string, EntryKey>()
   const entries = entriesOf(part).map(([key, value]) => {
@@ -80,7 +89,10 @@ function renamedPart(part: Part, before: Declaration, after: Declaration, rename
     const other = sources.get(idOf(name))
     if (other !== undefined) throw clash(other, key, name)
     sources.set(idOf(name), key)
-    return [name, renamedPart(value, typeOfEntry(before, key), typeOfEntry(after, name), renamesOf)] as const
+    return [
+      name,
+      renamedPart(value, typeOfEntry(before, key), typeOfEntry(after, name), renamesOf)
+    ] as const
   })
   return containerOf(isMap ? after : { type: 'record', fields: {} }, entries)
 }
@@ -93,7 +105,10 @@ function clash(one: EntryKey, other: EntryKey, name: EntryKey): ModelError {
 }
 
 /** The tree with its renamed fields under their new names, and without those whose type has changed. */
-export function retyped({ declaration: before, writers, root }: Tree, after: RecordDeclaration): Tree {
+export function retyped(
+  { declaration: before, writers, root }: Tree,
+  after: RecordDeclaration
+): Tree {
   return { declaration: after, writers, root: retypedNode(root, before, after, memoizedRenames()) }
 }
 
@@ -109,7 +124,8 @@ function retypedNode(
   for (const entry of node.entries.values()) {
     const key = renames.get(entry.key) ?? entry.key
     const [was, is] = [typeOfEntry(before, entry.key), typeOfEntry(after, key)]
-    if (was.type === is.type) entries.set(idOf(key), { ...retypedNode(entry, was, is, renamesOf), key })
+    if (was.type === is.type)
+      entries.set(idOf(key), { ...retypedNode(entry, was, is, renamesOf), key })
   }
   return { ...node, entries }
 }

@@ -3,7 +3,13 @@
 import { ModelError, unlessInvalid } from '../errors.ts'
 import { sha256 } from '../key.ts'
 import type { Millis } from '../time.ts'
-import { decodeBoxed, type EncodedValue, encodeValue, isPlainObject, type Value } from '../values/value.ts'
+import {
+  decodeBoxed,
+  type EncodedValue,
+  encodeValue,
+  isPlainObject,
+  type Value
+} from '../values/value.ts'
 import { areSameBytes } from '../wire/bytes.ts'
 import { WireError } from '../wire/reader.ts'
 import { recordChanges, type Written, type WrittenNode, writtenTree } from './changes.ts'
@@ -131,7 +137,8 @@ export function createdState(
   const tree = emptyTree(declaration)
   const open = nextWrite(tree, now)
   const initial = given && converted(declaration, decode(declaration, given))
-  if (initial !== undefined && fits(declaration, initial)) recordChanges(tree, initial, open, 'baseline')
+  if (initial !== undefined && fits(declaration, initial))
+    recordChanges(tree, initial, open, 'baseline')
   const state = checked(declaration, plain)
   recordChanges(tree, state, open, 'creation')
   return withBookkeeping(plain, encodeTree({ ...tree, open }, state))
@@ -199,7 +206,8 @@ export function upgradedState(
   const stored = isDeclared ? storedTree(before.state) : undefined
   // Other bytes would count as a change of the state.
   const isSame =
-    areEqualParts(stored?.declaration, declaration) && areSameBytes(plain, splitState(before.state).plain)
+    areEqualParts(stored?.declaration, declaration) &&
+    areSameBytes(plain, splitState(before.state).plain)
   if (isSame) return before.state
   const tree = upgradedTree(stored && closed(stored), declaration, state, before)
   return withBookkeeping(plain, encodeTree(tree, state))

@@ -71,7 +71,12 @@ export function withBookkeeping(plain: EncodedValue, bookkeeping: Uint8Array): E
  * @param first the write has seen all dots of its actor from this counter on
  * @param isAlone the record has no other version with bookkeeping
  */
-export function seal(state: EncodedValue, actor: Actor, first: number, isAlone: boolean): EncodedValue {
+export function seal(
+  state: EncodedValue,
+  actor: Actor,
+  first: number,
+  isAlone: boolean
+): EncodedValue {
   const found = bookkeepingIn(state)
   const at = (found?.start ?? 0) + MAGIC.length
   if (found === undefined || state[at] !== SEAL.open || at + HEADER_BYTES > found.end) return state
@@ -86,9 +91,15 @@ export function seal(state: EncodedValue, actor: Actor, first: number, isAlone: 
 const HEADER_BYTES = 1 + ACTOR_DIGITS / 2 + COUNTER_BYTES
 
 /** Where the bookkeeping is, if it is the first property. */
-function bookkeepingIn(state: EncodedValue): { properties: number; start: number; end: number } | undefined {
+function bookkeepingIn(
+  state: EncodedValue
+): { properties: number; start: number; end: number } | undefined {
   const map = readHead(state, 0)
-  if (map.major !== MAJOR.map || map.argument === 0 || !areSameRuns(NAME, 0, NAME.length, state, map.end))
+  if (
+    map.major !== MAJOR.map ||
+    map.argument === 0 ||
+    !areSameRuns(NAME, 0, NAME.length, state, map.end)
+  )
     return undefined
   const { major, argument: length, end: start } = readHead(state, map.end + NAME.length)
   const end = start + length

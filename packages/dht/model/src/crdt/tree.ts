@@ -77,14 +77,17 @@ export function countOf(node: TreeNode, initial: number): number {
 
 export function valueOfNode(node: TreeNode, declaration: Declaration): Part {
   if (declaration.type === 'counter') return countOf(node, declaration.initial)
-  if (!isContainer(declaration)) return node.marks.length > 0 ? node.marks[0]?.value : declaration.initial
+  if (!isContainer(declaration))
+    return node.marks.length > 0 ? node.marks[0]?.value : declaration.initial
   const fields = declaration.type === 'record' ? Object.keys(declaration.fields) : []
   const nodes = new Map(fields.map((name) => [idOf(name), newNode(name)]))
   const declared = new Set(nodes.keys())
-  for (const [id, entry] of node.entries ?? []) if (declared.has(id) || isPresent(entry)) nodes.set(id, entry)
+  for (const [id, entry] of node.entries ?? [])
+    if (declared.has(id) || isPresent(entry)) nodes.set(id, entry)
   const entries: [EntryKey, Part][] = []
   for (const entry of nodes.values()) {
-    const value = declaration.type === 'set' ? null : valueOfNode(entry, typeOfEntry(declaration, entry.key))
+    const value =
+      declaration.type === 'set' ? null : valueOfNode(entry, typeOfEntry(declaration, entry.key))
     if (value !== undefined) entries.push([entry.key, value])
   }
   return containerOf(declaration, entries)
@@ -167,7 +170,11 @@ class Merge {
 
   #spans(a: Spans, b: Spans): Spans {
     if (a.length + b.length === 0) return NO_SPANS
-    return mergeSpans({ spans: a, isSeen: this.#seenByB }, { spans: b, isSeen: this.#seenByA }, this.#place)
+    return mergeSpans(
+      { spans: a, isSeen: this.#seenByB },
+      { spans: b, isSeen: this.#seenByA },
+      this.#place
+    )
   }
 }
 

@@ -79,7 +79,9 @@ export class Writers {
   /** In an order that depends only on the lines. */
   get lines(): Line[] {
     const lines = [...this.#periods.values(), this.#everybody ?? []].flat()
-    return lines.sort((a, b) => a.from - b.from || a.first - b.first || (a.actor < b.actor ? -1 : 1))
+    return lines.sort(
+      (a, b) => a.from - b.from || a.first - b.first || (a.actor < b.actor ? -1 : 1)
+    )
   }
 
   /** The highest stamp. */
@@ -156,7 +158,8 @@ export class Writers {
       const isForgotten = this.#everybody !== undefined && endOf(lines) <= this.horizon
       const archive = isForgotten ? this.#everybody : lines.find(isArchive)
       if (archive === undefined) continue
-      for (const { from, to } of lines) if (to <= archive.to) archive.from = Math.min(archive.from, from)
+      for (const { from, to } of lines)
+        if (to <= archive.to) archive.from = Math.min(archive.from, from)
       const kept = lines.filter((line) => line === archive || line.to > archive.to)
       if (isForgotten) this.#periods.delete(id)
       else this.#periods.set(id, kept)
@@ -165,7 +168,11 @@ export class Writers {
 
   /** The line here that has the writes of `line`, which belongs to a state that this one includes. */
   place(line: Line): Line {
-    return this.#find(line) ?? this.#periods.get(periodOf(line))?.find(isArchive) ?? (this.#everybody as Line)
+    return (
+      this.#find(line) ??
+      this.#periods.get(periodOf(line))?.find(isArchive) ??
+      (this.#everybody as Line)
+    )
   }
 
   /** Returns the test of whether this state has seen a write of the other state. */
@@ -180,6 +187,8 @@ export class Writers {
     }
     const holders = new Map<Line, Line[]>()
     return ({ line, at }) =>
-      holders.getOrInsertComputed(line, () => holdersOf(line)).some(({ from, to }) => from <= at && at <= to)
+      holders
+        .getOrInsertComputed(line, () => holdersOf(line))
+        .some(({ from, to }) => from <= at && at <= to)
   }
 }

@@ -67,7 +67,10 @@ function entryOf({ name, hadValue }: RemovedField): string {
 function removedIn(text: string): RemovedFields {
   const entries = text.split(/(?=[+=])/)
   const filter = /^[+=]/.test(text) ? undefined : entries.shift()
-  const fields = entries.map((entry) => ({ name: decoded(entry.slice(1)), hadValue: entry[0] === '+' }))
+  const fields = entries.map((entry) => ({
+    name: decoded(entry.slice(1)),
+    hadValue: entry[0] === '+'
+  }))
   return filter === undefined ? { fields } : { fields, filter }
 }
 

@@ -41,7 +41,8 @@ const writer = new Writer()
 export function toLegacyRequest(request: ClientRequest): ClientRequest {
   if (!('conditions' in request) || request.conditions === undefined) return request
   const { restored, over, keeps } = request.op === 'put' ? request : {}
-  const op = restored !== undefined ? 'restore' : keeps !== undefined ? 'keep' : (over ?? request.op)
+  const op =
+    restored !== undefined ? 'restore' : keeps !== undefined ? 'keep' : (over ?? request.op)
   writer.begin().byte(OPERATIONS.indexOf(op))
   writeConditions(writer, request.conditions)
   if (restored !== undefined) writeRecord(writer, toLegacyRecord(restored))
@@ -66,7 +67,11 @@ export function fromLegacyPut({
   else if (op === 'delete') request = readDelete(from, { op, key })
   else {
     const mode =
-      op === 'put' ? {} : op === 'keep' ? ({ over: 'set', keeps: 'lifetime' } as const) : { over: op }
+      op === 'put'
+        ? {}
+        : op === 'keep'
+          ? ({ over: 'set', keeps: 'lifetime' } as const)
+          : { over: op }
     request = checkedPut(readPut(from, { op: 'put', key, ...mode }))
   }
   from.end()

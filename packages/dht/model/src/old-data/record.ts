@@ -15,7 +15,14 @@ function untaggedSibling(sibling: Sibling): Sibling {
   const { kind, dot, born, writtenAt, state, quorum, owner, expiresAt } = sibling
   const code = sibling.code && untaggedCode(sibling.code)
   const timers = sibling.timers && toLegacyTimers(sibling.timers).map(untaggedTimer)
-  return { kind, dot, born, writtenAt, state, ...defined({ code, timers, quorum, owner, expiresAt }) }
+  return {
+    kind,
+    dot,
+    born,
+    writtenAt,
+    state,
+    ...defined({ code, timers, quorum, owner, expiresAt })
+  }
 }
 
 function untaggedCode(code: Code): Code {

@@ -21,7 +21,8 @@ export function verifySmallOrder(
 ): boolean | undefined {
   if (key.length !== POINT_BYTES || signature.length !== 2 * POINT_BYTES) return undefined
   const r = signature.subarray(0, POINT_BYTES)
-  if (![key, r].some((point) => isWeakKey(Buffer.from(point).toString('base64url')))) return undefined
+  if (![key, r].some((point) => isWeakKey(Buffer.from(point).toString('base64url'))))
+    return undefined
   const a = pointOf(key)
   const s = bytesToNumberLE(signature.subarray(POINT_BYTES))
   if (a === undefined || !Point.Fn.isValid(s)) return false

@@ -57,7 +57,12 @@ export function fromLegacyTimers(entries: readonly Timer[]): readonly Timer[] {
     const name = nameOfRetry(timer)
     const retry = entries.find((other) => other.name === name && isRetry(other))
     if (retry === undefined) return unpacked(timer)
-    return { ...timer, due: retry.due - NEVER, failures: retry.failures as number, scheduled: timer.due }
+    return {
+      ...timer,
+      due: retry.due - NEVER,
+      failures: retry.failures as number,
+      scheduled: timer.due
+    }
   })
 }
 

@@ -4,4 +4,7 @@ import { list, oneOf, struct, text } from '../wire/codecs.ts'
 
 const KINDS = ['state-dropped', 'timer-dropped', 'delete-unguarded'] as const
 
-export const OLD_WARNINGS = list(struct({ kind: oneOf(KINDS), names: list(text(64), 16) }), KINDS.length)
+export const OLD_WARNINGS = list(
+  struct({ kind: oneOf(KINDS), names: list(text(64), 16) }),
+  KINDS.length
+)

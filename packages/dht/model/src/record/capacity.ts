@@ -33,9 +33,16 @@ export function siblingBytes(content: Content): number {
 
 function codeBytes(code: Code): number {
   const { source, handlers, signature = '' } = code
-  const handlerBytes = handlers.reduce((sum, name) => sum + Buffer.byteLength(name) + NAME_OVERHEAD, 0)
+  const handlerBytes = handlers.reduce(
+    (sum, name) => sum + Buffer.byteLength(name) + NAME_OVERHEAD,
+    0
+  )
   return (
-    Buffer.byteLength(source) + handlerBytes + signature.length + CODE_FIELDS.sizeOf(code) + CODE_OVERHEAD
+    Buffer.byteLength(source) +
+    handlerBytes +
+    signature.length +
+    CODE_FIELDS.sizeOf(code) +
+    CODE_OVERHEAD
   )
 }
 
@@ -61,7 +68,8 @@ export function recordOverflow({ context, siblings }: ObjectRecord): string | un
     entries * ENTRY_BYTES + RECORD_OVERHEAD
   )
   const allowed = hasLargeValue({ siblings }) ? LARGE_RECORD_BYTES : RECORD_BYTES
-  if (bytes > allowed) return `the object's versions would take ${bytes} bytes; at most ${allowed} are kept`
+  if (bytes > allowed)
+    return `the object's versions would take ${bytes} bytes; at most ${allowed} are kept`
   return undefined
 }
 

@@ -1,6 +1,12 @@
 // The code of an object, as its versions store it (record.ts).
 
-import { HANDLER_CHARACTERS, HANDLERS, PLAIN_VALUE_BYTES, REMOVED_FIELDS, USER_BYTES } from '../limits.ts'
+import {
+  HANDLER_CHARACTERS,
+  HANDLERS,
+  PLAIN_VALUE_BYTES,
+  REMOVED_FIELDS,
+  USER_BYTES
+} from '../limits.ts'
 import { BOOLEAN, bytes, list, optional, PRESENCE, struct, text, utf8 } from '../wire/codecs.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 

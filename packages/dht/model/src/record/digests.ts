@@ -29,7 +29,9 @@ export const CONTENT_DIGEST_BYTES = 8
 export function contentDigest({ siblings }: Pick<ObjectRecord, 'siblings'>): Uint8Array {
   if (siblings.length === 0) return new Uint8Array(0)
   // All replicas must compute the same digest, so it covers the versions as they are stored.
-  const distinct = siblings.filter((one) => siblings.findLast((other) => sameContent(one, other)) === one)
+  const distinct = siblings.filter(
+    (one) => siblings.findLast((other) => sameContent(one, other)) === one
+  )
   const digests = distinct.map((sibling) => {
     const { kind, code, state, quorum, born, expiresAt } = sibling
     const timers = (sibling.timers ?? []).map(({ name, every, on }) => [name, every, on])

@@ -24,7 +24,9 @@ export function dotSetOf(dots: readonly Dot[]): DotSet {
 }
 
 export function hasDot(set: DotSet, { actor, counter }: Dot): boolean {
-  return set.some((range) => range.actor === actor && range.first <= counter && counter <= range.last)
+  return set.some(
+    (range) => range.actor === actor && range.first <= counter && counter <= range.last
+  )
 }
 
 export function intersects(a: DotSet, b: DotSet): boolean {
@@ -66,5 +68,7 @@ function add(set: DotRange[], range: DotRange): void {
 
 /** 1 for adjacent ranges, and 0 or less for those that overlap. */
 function distanceBetween(a: DotRange, b: DotRange): number {
-  return a.actor === b.actor ? Math.max(a.first - b.last, b.first - a.last) : Number.POSITIVE_INFINITY
+  return a.actor === b.actor
+    ? Math.max(a.first - b.last, b.first - a.last)
+    : Number.POSITIVE_INFINITY
 }

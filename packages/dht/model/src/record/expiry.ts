@@ -14,7 +14,10 @@ const NO_STATE = new Uint8Array(0)
  * From when on the record does not need a version's content. A version with code may give its code or its state to a sibling (reconcile.ts), so it
  * is needed until all have ended.
  */
-function unneededFrom(record: ObjectRecord, { kind, code, expiresAt }: Sibling): Millis | undefined {
+function unneededFrom(
+  record: ObjectRecord,
+  { kind, code, expiresAt }: Sibling
+): Millis | undefined {
   if (kind === 'tombstone') return undefined
   return code === undefined ? expiresAt : endOfLife(record)
 }
@@ -36,8 +39,22 @@ export function withoutExpired(record: ObjectRecord, time: Millis): ObjectRecord
     const endedAt = unneededFrom(record, version)
     if (endedAt === undefined || endedAt > time) return version
     const { dot, born, owner, ownership, lineage, predecessors } = version
-    const kept = defined({ quorum: reconciled[at]?.quorum, owner, ownership, lineage, predecessors })
-    return { dot, kind: 'tombstone', born, writtenAt: endedAt, expiresAt: endedAt, state: NO_STATE, ...kept }
+    const kept = defined({
+      quorum: reconciled[at]?.quorum,
+      owner,
+      ownership,
+      lineage,
+      predecessors
+    })
+    return {
+      dot,
+      kind: 'tombstone',
+      born,
+      writtenAt: endedAt,
+      expiresAt: endedAt,
+      state: NO_STATE,
+      ...kept
+    }
   })
   return { ...record, siblings }
 }

@@ -18,7 +18,16 @@ import { areSameBytes } from '../wire/bytes.ts'
 import { type Codec, FLAG, flagged, list, oneOf, optional, utf8, whole } from '../wire/codecs.ts'
 import { Writer } from '../wire/writer.ts'
 import type { Code } from './code.ts'
-import { DOT, DOT_SET, type DotSet, dotSetOf, hasDot, intersects, isSubset, unionOf } from './dot-set.ts'
+import {
+  DOT,
+  DOT_SET,
+  type DotSet,
+  dotSetOf,
+  hasDot,
+  intersects,
+  isSubset,
+  unionOf
+} from './dot-set.ts'
 import { type Ownership, titleOf } from './ownership.ts'
 import type { Timer } from './timer.ts'
 import { type Dot, includesDot, sameDot } from './version.ts'
@@ -197,7 +206,8 @@ export function familiesOf<V extends Version>(versions: readonly V[]): V[][] {
   const transfersOf = ({ ownership }: V): number => ownership?.transfers ?? 0
   for (const version of versions.toSorted((a, b) => transfersOf(b) - transfersOf(a))) {
     const family = families.find(
-      (members) => members.length < SIBLINGS && members.every((member) => areRelated(member, version))
+      (members) =>
+        members.length < SIBLINGS && members.every((member) => areRelated(member, version))
     )
     if (family === undefined) families.push([version])
     else family.push(version)
@@ -237,7 +247,8 @@ export function withSettingsOf(version: Version, sources: readonly Version[]): H
       .filter(hasValue)
       .flatMap((source) => changesOf(historyOf(source)).slice(0, 1))
       .find((change) => includesDot(latest, change))
-    const ordered = origin === undefined ? latest : [origin, ...latest.filter((one) => !sameDot(one, origin))]
+    const ordered =
+      origin === undefined ? latest : [origin, ...latest.filter((one) => !sameDot(one, origin))]
     return ordered.slice(0, CONCURRENT_CHANGES)
   }
   const timers = namesToKeep([version, own, ...all]).map((name): TimerHistory => {
@@ -245,9 +256,11 @@ export function withSettingsOf(version: Version, sources: readonly Version[]): H
     const timer = timerNamed(version, name)
     // A clearing that has lost is left out, so all changes of a timer that exists have set it.
     const isClearing = (change: Dot, at: number): boolean =>
-      at > 0 && sources.some((one) => !timerNamed(one, name) && includesDot(setOf(historyOf(one)), change))
+      at > 0 &&
+      sources.some((one) => !timerNamed(one, name) && includesDot(setOf(historyOf(one)), change))
     const latest = changes(setOf, (source) => timerNamed(source, name)?.due === timer?.due)
-    const set = timer === undefined ? latest : latest.filter((change, at) => !isClearing(change, at))
+    const set =
+      timer === undefined ? latest : latest.filter((change, at) => !isClearing(change, at))
     const before = timerHistoryOf(own, name)
     return isCurrent(before.set, set) ? { ...before, set } : { name, set }
   })
@@ -280,7 +293,11 @@ export function isCurrent([origin]: Changes, latest: Changes): boolean {
  *
  * @param isDerived no client has asked for the version (lineage.ts)
  */
-export function nextHistory(version: Version, basis: Basis, isDerived: boolean): History | undefined {
+export function nextHistory(
+  version: Version,
+  basis: Basis,
+  isDerived: boolean
+): History | undefined {
   const { dot } = version
   const { version: base, isDeploy = false } = basis
   const before = withStoredChanges(historyBefore(basis), dot)
@@ -310,7 +327,8 @@ function historyBefore({ version, siblings = [] }: Basis): History {
 /** The history in which the write `dot` has made the changes of settings that were UNSTORED. */
 function withStoredChanges(history: History, dot: Dot): History {
   if (history.state !== UNSTORED) return history
-  const stored = (changes: Changes): Changes => changes.map((change) => (change === UNSTORED ? dot : change))
+  const stored = (changes: Changes): Changes =>
+    changes.map((change) => (change === UNSTORED ? dot : change))
   const timers = history.timers.map((timer) => ({ ...timer, set: stored(timer.set) }))
   return { ...history, lifetime: stored(history.lifetime), timers }
 }
@@ -377,7 +395,11 @@ function namesToKeep(
 }
 
 /** The history of a timer that the write `advanced` has left as `timer`. */
-export function advancedTimer(before: TimerHistory, advanced: Dot, timer: Timer | undefined): TimerHistory {
+export function advancedTimer(
+  before: TimerHistory,
+  advanced: Dot,
+  timer: Timer | undefined
+): TimerHistory {
   if (timer === undefined) return { ...before, advanced }
   const { name, unknownFields, ...advancedTo } = timer
   return { ...before, advanced, advancedTo }
@@ -390,7 +412,9 @@ export function isFurther(ahead: Version, behind: Version, name: string): boolea
     return advanced === undefined || hasDot(historyOf(version).ancestors, advanced)
   }
   const { set } = timerHistoryOf(historyOf(ahead), name)
-  const isSameTimer = timerHistoryOf(historyOf(behind), name).set.every((change) => includesDot(set, change))
+  const isSameTimer = timerHistoryOf(historyOf(behind), name).set.every((change) =>
+    includesDot(set, change)
+  )
   return isSameTimer && follows(ahead, behind) && !follows(behind, ahead)
 }
 

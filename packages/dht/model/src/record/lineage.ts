@@ -139,7 +139,9 @@ export function lineageOfDerived(
   parents: readonly Version[],
   isChanged: boolean
 ): Lineage | undefined {
-  const writes = parents.flatMap(writesOf).filter((write, at, all) => !includesDot(all.slice(0, at), write))
+  const writes = parents
+    .flatMap(writesOf)
+    .filter((write, at, all) => !includesDot(all.slice(0, at), write))
   if (writes.length > SIBLINGS) return undefined
   const [repeats] = parents.map(originalOf)
   const isRepeated = (parent: Version): boolean =>
@@ -150,14 +152,19 @@ export function lineageOfDerived(
     writes,
     writtenAt: Math.max(0, ...parents.map(clientTimeOf)),
     ...(repeats !== undefined && parents.every(isRepeated) && { repeats }),
-    ...((isChanged || parents.some((parent) => derivationOf(parent)?.isChanged)) && { isChanged: true }),
+    ...((isChanged || parents.some((parent) => derivationOf(parent)?.isChanged)) && {
+      isChanged: true
+    }),
     ...(parents.some(isUnsure) && { isUnsure: true })
   }
   return { of: version.dot, derived }
 }
 
 /** The version, which no longer continues the writes that have been superseded. */
-export function withoutWrites<V extends Version>(version: V, isSuperseded: (write: Dot) => boolean): V {
+export function withoutWrites<V extends Version>(
+  version: V,
+  isSuperseded: (write: Dot) => boolean
+): V {
   const derived = derivationOf(version)
   if (!derived?.writes.some(isSuperseded)) return version
   const writes = derived.writes.filter((write) => !isSuperseded(write))
@@ -175,7 +182,9 @@ export function yieldTo<V extends Version>(
   const isGone = (dot: Dot, present: readonly Dot[]): boolean =>
     covers(context, dot) && !includesDot(present, dot)
   return versions
-    .filter((version) => !(derivationOf(version)?.repeats && isGone(originalOf(version), originals)))
+    .filter(
+      (version) => !(derivationOf(version)?.repeats && isGone(originalOf(version), originals))
+    )
     .map((version) => withoutWrites(version, (write) => isGone(write, writes)))
 }
 
@@ -213,9 +222,14 @@ export function withoutOrphans<V extends Version>(versions: V[]): V[] {
  * Whether `other` is the same object with the same code, and lasts as long. That decides for versions without
  * a history. An instance has the code of its class, whichever version it names.
  */
-function looksAlike(other: Version, { born, code, expiresAt = Number.POSITIVE_INFINITY }: Version): boolean {
+function looksAlike(
+  other: Version,
+  { born, code, expiresAt = Number.POSITIVE_INFINITY }: Version
+): boolean {
   const isSameCode =
     (other.code?.hash === code?.hash && other.code?.signature === code?.signature) ||
     (parseStub(other.code?.source) !== undefined && parseStub(code?.source) !== undefined)
-  return other.born === born && isSameCode && (other.expiresAt ?? Number.POSITIVE_INFINITY) >= expiresAt
+  return (
+    other.born === born && isSameCode && (other.expiresAt ?? Number.POSITIVE_INFINITY) >= expiresAt
+  )
 }

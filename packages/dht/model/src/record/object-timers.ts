@@ -22,13 +22,17 @@ export interface ScheduledTimer {
 
 /** The timers that will run, in the order of their names, and for one name with the last version first. */
 export function scheduleOf(versions: readonly Sibling[]): readonly ScheduledTimer[] {
-  const all = versions.flatMap((version) => version.timers?.map((timer) => ({ timer, version })) ?? [])
-  const isOwn = ({ timer }: ScheduledTimer): boolean => timer.every === undefined && timer.on === 'primary'
+  const all = versions.flatMap(
+    (version) => version.timers?.map((timer) => ({ timer, version })) ?? []
+  )
+  const isOwn = ({ timer }: ScheduledTimer): boolean =>
+    timer.every === undefined && timer.on === 'primary'
   const once = all.filter(isOwn)
   const common = all.filter((one) => !isOwn(one))
   const shared = mergeTimers(common.map(({ timer }) => timer)).map((timer) => {
     const named = common.filter((one) => one.timer.name === timer.name)
-    const due = timer.every === undefined ? named.findLast((one) => one.timer.due === timer.due) : undefined
+    const due =
+      timer.every === undefined ? named.findLast((one) => one.timer.due === timer.due) : undefined
     const { version } = due ?? (named.at(-1) as ScheduledTimer)
     return { timer, version }
   })
@@ -64,8 +68,15 @@ function merged(earlier: Timer, later: Timer): Timer {
  * That holds only for a timer that was ticking by the writer's clock. Any other waits for a time that its object has chosen, and must not run early
  * because a node with a fast clock has written the object since.
  */
-export function correctForClockRollback(versions: readonly Sibling[], now: Millis): readonly Sibling[] {
-  if (!versions.some(({ writtenAt, timers }) => timers !== undefined && writtenAt > now + CLOCK_SKEW_MS))
+export function correctForClockRollback(
+  versions: readonly Sibling[],
+  now: Millis
+): readonly Sibling[] {
+  if (
+    !versions.some(
+      ({ writtenAt, timers }) => timers !== undefined && writtenAt > now + CLOCK_SKEW_MS
+    )
+  )
     return versions
   return versions.map((version) => {
     const { writtenAt, timers } = version
@@ -105,7 +116,11 @@ export function dueTimesOf(
   let [primary, replica] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY]
   for (const { timer } of scheduleOf(values)) {
     if (timer.on === 'primary') primary = Math.min(primary, timer.due)
-    else replica = Math.min(replica, nextAtReplica(`${node}\n${key}`, values, timer, ticksRun) ?? replica)
+    else
+      replica = Math.min(
+        replica,
+        nextAtReplica(`${node}\n${key}`, values, timer, ticksRun) ?? replica
+      )
   }
   return {
     ...(primary < Number.POSITIVE_INFINITY ? { primary } : {}),
@@ -121,7 +136,9 @@ export function nextAtReplica(
   ticks: Ticks
 ): Millis | undefined {
   const due = dueAtReplica(id, timer, ticks.get(timer.name))
-  return due === undefined ? undefined : Math.max(due, ticks.get(retryName(versions, timer.name)) ?? 0)
+  return due === undefined
+    ? undefined
+    : Math.max(due, ticks.get(retryName(versions, timer.name)) ?? 0)
 }
 
 /** The name under which a replica stores, among its ticks, when to retry a failed tick. It has the code's hash, so that new code retries at once. */

@@ -3,7 +3,14 @@
 //
 // Nobody signs a record, so every other field is derived from the entries, and a receiver derives it again. The dot is a hash of the state.
 // Two records that differ therefore look concurrent, and only packages/dht/replication/src/owned decides what supersedes what.
-import { compareEntries, ownerOf, parseEntries, rulesOf, type SignedEntry, standingOf } from '../entries.ts'
+import {
+  compareEntries,
+  ownerOf,
+  parseEntries,
+  rulesOf,
+  type SignedEntry,
+  standingOf
+} from '../entries.ts'
 import { unlessInvalid } from '../errors.ts'
 import { type Key, sha256 } from '../key.ts'
 import { PLAIN_VALUE_BYTES } from '../limits.ts'
@@ -87,7 +94,8 @@ function layoutOf(entries: readonly SignedEntry[], earlier: readonly SignedEntry
     }
     const start = old.offsets[from]!
     const shift = offsets[at]! - start
-    while (at < entries.length && earlier[from] === entries[at]) offsets[++at] = old.offsets[++from]! + shift
+    while (at < entries.length && earlier[from] === entries[at])
+      offsets[++at] = old.offsets[++from]! + shift
     const headBytes = old.state.length - old.offsets.at(-1)!
     pieces.push(old.state.subarray(headBytes + start, headBytes + old.offsets[from]!))
   }
@@ -122,7 +130,9 @@ function bytesOfGuestsIn(key: Key, entries: readonly SignedEntry[], state: Encod
   const signed = signedKey(key)
   const rules = rulesOf(entries)
   const members = entries.filter((entry) => standingOf(signed, rules, entry) === 'member')
-  return members.length < entries.length ? state.length - layoutOf(members, entries).state.length : 0
+  return members.length < entries.length
+    ? state.length - layoutOf(members, entries).state.length
+    : 0
 }
 
 /** Undefined if the state is not a list of well-formed entries. */

@@ -52,7 +52,12 @@ export interface Ownership extends Pick<OwnerClaim, 'key' | 'signedAt' | 'signat
 
 export const OWNER_KEY = text(43)
 
-const SIGNED = { key: OWNER_KEY, signedAt: whole(), signature: text(86), handTo: optional(OWNER_KEY) }
+const SIGNED = {
+  key: OWNER_KEY,
+  signedAt: whole(),
+  signature: text(86),
+  handTo: optional(OWNER_KEY)
+}
 
 export const AUDIENCE_CHARACTERS = 512
 
@@ -61,7 +66,12 @@ export const OWNER_CLAIM = flagged({ ...SIGNED, audience: text(AUDIENCE_CHARACTE
 export const OWNERSHIP = flagged({ ...SIGNED, terms: hex(64), transfers: whole() })
 
 /** The text that an owner signs. packages/interfaces/client/src/user.ts makes the same. */
-export function ownerText(objectKey: string, codeHash: string, signedAt: Millis, terms: string): string {
+export function ownerText(
+  objectKey: string,
+  codeHash: string,
+  signedAt: Millis,
+  terms: string
+): string {
   return `halley owner 1 ${signedAt} ${codeHash} ${terms} ${objectKey}`
 }
 
@@ -94,7 +104,10 @@ interface Version {
  * The ownership that counts among concurrent versions of one object. Giving it up beats everything, and a transfer beats a deploy. So a partition
  * cannot give an object back to a former owner.
  */
-export function latestOwnership(versions: readonly Version[], { born }: Version): Ownership | undefined {
+export function latestOwnership(
+  versions: readonly Version[],
+  { born }: Version
+): Ownership | undefined {
   const all = versions.flatMap((version) => (version.born === born && version.ownership) || [])
   return all.sort(byPrecedence).at(-1)
 }
@@ -122,7 +135,10 @@ function byPrecedence(a: Ownership, b: Ownership): number {
 }
 
 /** Whose code the version runs. A concurrent version with the same code may have the later answer. */
-export function ownershipAmong(versions: readonly Version[], version: Version): Ownership | undefined {
+export function ownershipAmong(
+  versions: readonly Version[],
+  version: Version
+): Ownership | undefined {
   return latestOwnership(
     versions.filter(({ code }) => code?.hash === version.code?.hash),
     version

@@ -69,7 +69,11 @@ export function prune<Record extends Prunable>(record: Record, { keep, graceMs }
 }
 
 /** The times after an event at `now` in which the actors wrote versions, or had versions superseded. */
-export function touch(times: EntryTimes | undefined, actors: Iterable<Actor>, now: Millis): EntryTimes {
+export function touch(
+  times: EntryTimes | undefined,
+  actors: Iterable<Actor>,
+  now: Millis
+): EntryTimes {
   const touched = { ...times }
   const at = eventTime(Object.values(touched), now)
   if (at > 0) for (const actor of actors) touched[actor] = at

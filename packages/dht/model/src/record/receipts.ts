@@ -58,7 +58,8 @@ export function nextReceipt(record: Vectors, fingerprint: number, now: Millis): 
   if (counter > VECTOR_COUNTER) return undefined
   const oldest = receipts[0]?.actor
   const unused = ACTORS.find((actor) => record.context[actor] === undefined)
-  const isReplaced = oldest !== undefined && (unused === undefined || hasLapsed(record, oldest, now))
+  const isReplaced =
+    oldest !== undefined && (unused === undefined || hasLapsed(record, oldest, now))
   return { actor: (isReplaced ? oldest : unused) as Actor, counter }
 }
 

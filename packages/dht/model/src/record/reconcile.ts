@@ -83,7 +83,9 @@ function changeFamilies(
     .flatMap(change)
   // A changed copy of a version has the same `dot` object.
   const changed = new Map(members.map((member) => [member.dot, member]))
-  return changed.size === 0 ? versions : versions.map((version) => changed.get(version.dot) ?? version)
+  return changed.size === 0
+    ? versions
+    : versions.map((version) => changed.get(version.dot) ?? version)
 }
 
 /** The versions that decide a setting. The change of a tick yields to that of a client. */
@@ -121,7 +123,8 @@ function shareTimers(family: Versions): Versions {
   return family.map((version) => {
     if (settings.every(({ current }) => current.includes(version))) return version
     const timers = settings.flatMap(
-      ({ name, current, timer }) => (current.includes(version) ? timerNamed(version, name) : timer) ?? []
+      ({ name, current, timer }) =>
+        (current.includes(version) ? timerNamed(version, name) : timer) ?? []
     )
     // A version without room for its relatives' new timers leaves those to them.
     const own = timers.filter(({ name }) => timerNamed(version, name) !== undefined)
@@ -140,14 +143,19 @@ interface MergedTimer {
 
 function timerAmong(versions: Versions, name: string): MergedTimer {
   const current = currentIn(versions, (history) => timerHistoryOf(history, name).set)
-  const hasSkipped = (version: Sibling, other: Sibling): boolean => hasRunWithout(version, other, name)
+  const hasSkipped = (version: Sibling, other: Sibling): boolean =>
+    hasRunWithout(version, other, name)
   const kept = current.filter(
-    (version) => !current.some((other) => isFurther(version, other, name) && hasSkipped(version, other))
+    (version) =>
+      !current.some((other) => isFurther(version, other, name) && hasSkipped(version, other))
   )
   const furthest = kept.filter((version) => !kept.some((other) => isFurther(other, version, name)))
-  const merged = (from: Versions) => mergeTimers(from.flatMap(timersOf).filter((one) => one.name === name))[0]
+  const merged = (from: Versions) =>
+    mergeTimers(from.flatMap(timersOf).filter((one) => one.name === name))[0]
   // A side may have set the timer again before it ran.
-  const skipped = versions.filter((other) => furthest.every((version) => hasSkipped(version, other)))
+  const skipped = versions.filter((other) =>
+    furthest.every((version) => hasSkipped(version, other))
+  )
   // A clearing may have seen only one of the settings that an earlier merge has joined.
   const setOf = (history: History): Changes => timerHistoryOf(history, name).set
   const latest = latestChanges(versions.map(historyOf), setOf)
@@ -163,8 +171,12 @@ function hasRunWithout(version: Sibling, other: Sibling, name: string): boolean 
   if (waiting === undefined || waiting.every !== undefined) return false
   if (timerHistoryOf(history, name).advanced === undefined) return false
   // If the timer was not due yet, another tick has postponed it.
-  if (timersOf(version).some((one) => one.name === name) && waiting.due > version.writtenAt) return false
-  return !hasStateOf(version, other) && writesOf(other).some((write) => !hasDot(history.ancestors, write))
+  if (timersOf(version).some((one) => one.name === name) && waiting.due > version.writtenAt)
+    return false
+  return (
+    !hasStateOf(version, other) &&
+    writesOf(other).some((write) => !hasDot(history.ancestors, write))
+  )
 }
 
 /** The timers that a version brings to a merge. A remnant (lineage.ts) brings only those that its ticks have advanced. */
@@ -209,7 +221,10 @@ export function successorsAmong(versions: Versions): ReadonlyMap<Sibling, Siblin
     const current = currentIn(family, ({ code }) => code)
     for (const version of family) {
       const same = current.findLast(({ code }) => code?.hash === version.code?.hash)
-      deployed.set(version, current.includes(version) ? version : (same ?? (current.at(-1) as Sibling)))
+      deployed.set(
+        version,
+        current.includes(version) ? version : (same ?? (current.at(-1) as Sibling))
+      )
     }
   }
   const owned = [...deployed.values()].filter(({ code }) => code?.handlers.includes(OWNED_MARK))
@@ -235,7 +250,8 @@ function awaitedBy(version: Sibling, versions: Versions): Sibling | undefined {
   const awaited = awaitedCodeOf(version)
   if (awaited === undefined) return undefined
   return versions.findLast(
-    (one) => one.born === version.born && one.code?.hash === awaited && awaitedCodeOf(one) === undefined
+    (one) =>
+      one.born === version.born && one.code?.hash === awaited && awaitedCodeOf(one) === undefined
   )
 }
 
@@ -297,7 +313,10 @@ export function groupByState(versions: Versions): StateGroup[] {
     }
   const placeOf = ({ members }: StateGroup): number => versions.indexOf(members.at(-1) as Sibling)
   return [...groups]
-    .map(([host, members]) => ({ host, members: versions.filter((version) => members.includes(version)) }))
+    .map(([host, members]) => ({
+      host,
+      members: versions.filter((version) => members.includes(version))
+    }))
     .sort((a, b) => placeOf(a) - placeOf(b))
 }
 
@@ -329,7 +348,11 @@ export function combine(group: StateGroup, merged?: Uint8Array): Sibling {
   return { ...version, ...defined({ requests }), state: merged, history }
 }
 
-function combinedHistory(combined: Sibling, { host, members }: StateGroup, isMerged: boolean): History {
+function combinedHistory(
+  combined: Sibling,
+  { host, members }: StateGroup,
+  isMerged: boolean
+): History {
   const others = members.filter((member) => member !== host)
   const history = withSettingsOf(combined, members)
   // Two changes with equal results are still two changes, so a version that continues only one of them must not pass for both.
@@ -337,7 +360,9 @@ function combinedHistory(combined: Sibling, { host, members }: StateGroup, isMer
   const timers = history.timers.map(({ advanced: _, advancedTo: __, ...setting }): TimerHistory => {
     const { name } = setting
     const { furthest, timer } = timerAmong(members, name)
-    const [first, ...rest] = furthest.flatMap((one) => timerHistoryOf(historyOf(one), name).advanced ?? [])
+    const [first, ...rest] = furthest.flatMap(
+      (one) => timerHistoryOf(historyOf(one), name).advanced ?? []
+    )
     if (first === undefined) return setting
     const advanced = rest.every((other) => sameDot(other, first)) ? first : UNSTORED
     return advancedTimer(setting, advanced, timer)

@@ -28,7 +28,14 @@ import type { Millis } from '../time.ts'
 import { hex, PRESENCE, whole } from '../wire/codecs.ts'
 import { type Extensible, TaggedFields } from '../wire/fields.ts'
 import type { Code } from './code.ts'
-import { type Basis, creationTimeOf, HISTORY, type History, historyOf, nextHistory } from './history.ts'
+import {
+  type Basis,
+  creationTimeOf,
+  HISTORY,
+  type History,
+  historyOf,
+  nextHistory
+} from './history.ts'
 import {
   cancelledOut,
   LINEAGE,
@@ -310,7 +317,9 @@ function withHistory(version: Sibling, { basis, derived }: Edit): Sibling {
 function withSeal(version: Sibling, others: readonly Sibling[]): Sibling {
   if (!hasCrdtFields(version)) return version
   const { actor, counter } = version.dot
-  const seen = historyOf(version).ancestors.find((range) => range.actor === actor && range.last === counter)
+  const seen = historyOf(version).ancestors.find(
+    (range) => range.actor === actor && range.last === counter
+  )
   const state = seal(version.state, actor, seen?.first ?? counter, !others.some(hasCrdtFields))
   return { ...version, state }
 }

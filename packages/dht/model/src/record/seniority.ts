@@ -67,7 +67,9 @@ function count({ context, siblings }: Contest): Tally[] {
   const byBallot = Map.groupBy(cast, (actor) => actor.slice(0, -VOTER_DIGITS))
   const all = [...incarnationsOf(siblings)]
   const votesFor = (senior: string, junior: string): Actor[] | undefined => {
-    const isFollowed = siblings.some((one) => one.born === junior && predecessorsOf(one).includes(senior))
+    const isFollowed = siblings.some(
+      (one) => one.born === junior && predecessorsOf(one).includes(senior)
+    )
     return isFollowed ? undefined : byBallot.get(ballot(senior, junior))
   }
   return all.flatMap((senior) =>

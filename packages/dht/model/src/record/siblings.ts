@@ -22,7 +22,9 @@ import { type Dot, sameDot } from './version.ts'
 const reconciled = new WeakMap<readonly Sibling[], readonly Sibling[]>()
 
 /** All versions of the record, each with the settings that count for it. */
-export function reconciledSiblings({ siblings }: Pick<ObjectRecord, 'siblings'>): readonly Sibling[] {
+export function reconciledSiblings({
+  siblings
+}: Pick<ObjectRecord, 'siblings'>): readonly Sibling[] {
   if (siblings.length < 2) return siblings
   const versions = reconciled.get(siblings) ?? shareSettings(siblings)
   reconciled.set(siblings, versions)
@@ -37,7 +39,9 @@ export function ownQuorum(record: ObjectRecord): Quorum | undefined {
   const versions = reconciledSiblings(withoutOutranked(record))
   const isSurvived = ({ kind, born }: Sibling): boolean =>
     kind === 'tombstone' &&
-    versions.some((other) => other.kind === 'value' && other.born === born && other.code !== undefined)
+    versions.some(
+      (other) => other.kind === 'value' && other.born === born && other.code !== undefined
+    )
   return versions.findLast((version) => !isRemnant(version) && !isSurvived(version))?.quorum
 }
 
@@ -105,10 +109,13 @@ export function divideByCode(
 ): { readonly current: readonly Sibling[]; readonly replaced: readonly Replaced[] } {
   const all = [...live, ...ended.filter(({ code }) => code !== undefined)]
   const successors = successorsAmong(all)
-  const bare = record.siblings.filter(({ kind, code }) => kind === 'tombstone' && code === undefined)
+  const bare = record.siblings.filter(
+    ({ kind, code }) => kind === 'tombstone' && code === undefined
+  )
   const isGone = (version: Sibling): boolean =>
     version.ownership !== undefined &&
-    latestOwnership([...all, ...bare], version)?.signature !== latestOwnership(all, version)?.signature
+    latestOwnership([...all, ...bare], version)?.signature !==
+      latestOwnership(all, version)?.signature
   const current: Sibling[] = []
   const replaced: Replaced[] = []
   for (const version of live.filter((one) => !isGone(one))) {
@@ -156,7 +163,10 @@ export function dotsOfEquals(siblings: readonly Sibling[], sibling: Sibling): re
 export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Sibling[])[] {
   if (versions.length < 2) return []
   const mergeable = versions.filter(({ code }) => code?.handlers.includes('onMerge'))
-  const byCode = Map.groupBy(mergeable, (one) => one.code?.hash + titleOf(ownershipAmong(mergeable, one)))
+  const byCode = Map.groupBy(
+    mergeable,
+    (one) => one.code?.hash + titleOf(ownershipAmong(mergeable, one))
+  )
   return [...byCode.values()].filter((group) => group.length > 1)
 }
 

@@ -9,12 +9,20 @@ import type { ObjectRecord } from './record.ts'
 export const SHARED_CODE_CHARACTERS = 512
 
 /** The record without the sources that `isShared` selects. */
-export function withoutSources(record: ObjectRecord, isShared: (code: Code) => boolean): ObjectRecord {
-  return mapCode(record, (code) => (isShared(code) ? { ...code, source: '', isOmitted: true } : code))
+export function withoutSources(
+  record: ObjectRecord,
+  isShared: (code: Code) => boolean
+): ObjectRecord {
+  return mapCode(record, (code) =>
+    isShared(code) ? { ...code, source: '', isOmitted: true } : code
+  )
 }
 
 /** The record with those of its omitted sources that `find` has. */
-export function withSources(record: ObjectRecord, find: (hash: string) => string | undefined): ObjectRecord {
+export function withSources(
+  record: ObjectRecord,
+  find: (hash: string) => string | undefined
+): ObjectRecord {
   return mapCode(record, (code) => {
     const source = code.isOmitted ? find(code.hash) : undefined
     if (source === undefined) return code
@@ -26,7 +34,8 @@ export function withSources(record: ObjectRecord, find: (hash: string) => string
 /** The hashes of the omitted sources, each once. */
 export function omittedSources({ siblings }: ObjectRecord): readonly string[] {
   const hashes: string[] = []
-  for (const { code } of siblings) if (code?.isOmitted && !hashes.includes(code.hash)) hashes.push(code.hash)
+  for (const { code } of siblings)
+    if (code?.isOmitted && !hashes.includes(code.hash)) hashes.push(code.hash)
   return hashes
 }
 
@@ -35,7 +44,8 @@ function mapCode(record: ObjectRecord, change: (code: Code) => Code): ObjectReco
   let { siblings } = record
   for (const [at, sibling] of record.siblings.entries()) {
     const code = sibling.code && change(sibling.code)
-    if (code !== undefined && code !== sibling.code) siblings = siblings.with(at, { ...sibling, code })
+    if (code !== undefined && code !== sibling.code)
+      siblings = siblings.with(at, { ...sibling, code })
   }
   return siblings === record.siblings ? record : { ...record, siblings }
 }

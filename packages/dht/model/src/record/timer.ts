@@ -45,7 +45,10 @@ export const TIMER_FIELDS = new TaggedFields<Timer>({
 /** Whether the lists have the same timers, with the same schedules. */
 export function sameTimers(a: readonly Timer[] = [], b: readonly Timer[] = []): boolean {
   const isInBoth = ({ name, due, every, on }: Timer): boolean =>
-    b.some((other) => other.name === name && other.due === due && other.every === every && other.on === on)
+    b.some(
+      (other) =>
+        other.name === name && other.due === due && other.every === every && other.on === on
+    )
   return a.length === b.length && a.every(isInBoth)
 }
 
@@ -108,7 +111,11 @@ export function missedBy(due: Millis, every: Millis | undefined, now: Millis): n
  * @param done when the last tick that this node has run was due; undefined if it has run none
  * @returns undefined if there is no further tick
  */
-export function dueAtReplica(id: string, timer: Timer, done: Millis | undefined): Millis | undefined {
+export function dueAtReplica(
+  id: string,
+  timer: Timer,
+  done: Millis | undefined
+): Millis | undefined {
   const { due, every } = timer
   const first = every === undefined ? due : due + jitterOf(`${timer.name}\n${id}`, every)
   if (done === undefined || done < first) return first

@@ -8,7 +8,11 @@ import type { Timer } from './timer.ts'
 type Timers = readonly Timer[] | undefined
 
 /** The merged version with the timers that onMerge has left. Those in `names` count as set or cleared by a client. */
-export function withTimersOfMerge(merged: Sibling, timers: Timers, names: readonly string[]): Sibling {
+export function withTimersOfMerge(
+  merged: Sibling,
+  timers: Timers,
+  names: readonly string[]
+): Sibling {
   const set = [...new Set(names)].map((name): TimerHistory => ({ name, set: [UNSTORED] }))
   const { timers: _, ...rest } = merged
   const history = historyOf(merged)
@@ -20,5 +24,9 @@ export function withTimersOfMerge(merged: Sibling, timers: Timers, names: readon
 export function withLifetimeOfMerge(merged: Sibling, expiresAt: number | undefined): Sibling {
   if (expiresAt === merged.expiresAt) return merged
   const { expiresAt: _, ...rest } = merged
-  return { ...rest, ...defined({ expiresAt }), history: { ...historyOf(merged), lifetime: [UNSTORED] } }
+  return {
+    ...rest,
+    ...defined({ expiresAt }),
+    history: { ...historyOf(merged), lifetime: [UNSTORED] }
+  }
 }

@@ -47,7 +47,8 @@ export function failedUpgradeOf(version: Version): UpgradeFailure | undefined {
 
 /** The version, naming the code that has replaced its own. It then needs no history to be recognised as replaced. */
 export function awaiting<V extends Version>(version: V, { code }: Version): V {
-  if (version.code === undefined || code === undefined || awaitedCodeOf(version) === code.hash) return version
+  if (version.code === undefined || code === undefined || awaitedCodeOf(version) === code.hash)
+    return version
   const failure = { codeHash: code.hash, code: NOT_TRIED }
   return { ...version, upgradeFailure: { of: version.code.hash, failure } }
 }

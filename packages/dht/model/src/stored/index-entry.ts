@@ -102,7 +102,8 @@ export function indexValue({
 /** Reads a stored entry. Undefined if the bytes are malformed. */
 export function readIndexEntry(key: Uint8Array, value: Uint8Array): IndexEntry | undefined {
   const heldBytes = value.length - VALUE_BYTES
-  if (key.length <= HEAD_BYTES || heldBytes < 0 || heldBytes % PER_OWNER_BYTES !== 0) return undefined
+  if (key.length <= HEAD_BYTES || heldBytes < 0 || heldBytes % PER_OWNER_BYTES !== 0)
+    return undefined
   const name = new DataView(key.buffer, key.byteOffset, key.byteLength)
   const mark = new DataView(value.buffer, value.byteOffset, value.byteLength)
   return {

@@ -26,7 +26,10 @@ export function packLocal(
 }
 
 /** The state, or null if it does not belong to one of these incarnations. Siblings that were created concurrently have different ones. */
-export function unpackLocal(incarnations: readonly string[], packed: Uint8Array | null): EncodedValue | null {
+export function unpackLocal(
+  incarnations: readonly string[],
+  packed: Uint8Array | null
+): EncodedValue | null {
   if (packed === null || !belongs(incarnations, packed)) return null
   const { end } = readTicks(packed)
   return end < packed.length ? packed.subarray(end) : null
@@ -38,7 +41,9 @@ export function unpackTicks(incarnations: readonly string[], packed: Uint8Array 
   const { ticks, end } = readTicks(packed)
   if (belongs(incarnations, packed)) return ticks
   const state = Buffer.from(packed.subarray(end))
-  return isTableOfRivals(state) && incarnations.some((born) => state.includes(born)) ? ticks : NO_TICKS
+  return isTableOfRivals(state) && incarnations.some((born) => state.includes(born))
+    ? ticks
+    : NO_TICKS
 }
 
 /** While a key has rivals, the state is a table: [RIVALS_MARK, { incarnation: its encoded state }]. */

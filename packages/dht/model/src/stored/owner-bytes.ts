@@ -37,14 +37,20 @@ const markOf = memoize(256, (owner: string): OwnerMark => {
  */
 const FREE_METADATA_BYTES = 3_072
 
-export function hasMergeMetadata({ history, lineage, predecessors, upgradeFailure }: Content): boolean {
+export function hasMergeMetadata({
+  history,
+  lineage,
+  predecessors,
+  upgradeFailure
+}: Content): boolean {
   return (history ?? lineage ?? predecessors ?? upgradeFailure) !== undefined
 }
 
 function chargedBytes(version: Content): number {
   const bytes = siblingBytes(version)
   if (version.code === undefined || !hasMergeMetadata(version)) return bytes
-  const { history, createdAt, lineage, predecessors, upgradeFailure, requests, ...content } = version
+  const { history, createdAt, lineage, predecessors, upgradeFailure, requests, ...content } =
+    version
   const { deployer, deployerClaims, unknownFields, ...code } = version.code
   return Math.max(siblingBytes({ ...content, code }), bytes - FREE_METADATA_BYTES)
 }
@@ -57,8 +63,13 @@ export function bytesByOwner(
   const [only] = siblings
   if (only !== undefined && siblings.length === 1) {
     const guests = bytesOfGuests(only)
-    const own = { owner: ownerMark(only.owner), bytes: chargedBytes(only) + (local?.length ?? 0) - guests }
-    return guests === 0 ? [own] : [own, { owner: ownerMark(`guests of ${only.owner}`), bytes: guests }]
+    const own = {
+      owner: ownerMark(only.owner),
+      bytes: chargedBytes(only) + (local?.length ?? 0) - guests
+    }
+    return guests === 0
+      ? [own]
+      : [own, { owner: ownerMark(`guests of ${only.owner}`), bytes: guests }]
   }
   const held = new Map<OwnerMark, number>()
   const add = (owner: OwnerMark, bytes: number) => held.set(owner, (held.get(owner) ?? 0) + bytes)

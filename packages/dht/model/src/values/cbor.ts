@@ -3,10 +3,25 @@
 // Each item begins with a head. The top 3 bits of its first byte are the major type. The low 5 bits are its argument (a number or a
 // length) if that is below 24; 24, 25, 26 and 27 say that the argument follows in 1, 2, 4 or 8 bytes.
 
-export const MAJOR = { unsigned: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5, tag: 6 } as const
+export const MAJOR = {
+  unsigned: 0,
+  negative: 1,
+  bytes: 2,
+  text: 3,
+  array: 4,
+  map: 5,
+  tag: 6
+} as const
 
 /** Items of major type 7, by their first byte. */
-export const SIMPLE = { false: 0xf4, true: 0xf5, null: 0xf6, half: 0xf9, single: 0xfa, double: 0xfb } as const
+export const SIMPLE = {
+  false: 0xf4,
+  true: 0xf5,
+  null: 0xf6,
+  half: 0xf9,
+  single: 0xfa,
+  double: 0xfb
+} as const
 
 export const CBOR_TAG = { date: 1, bigint: 2, negativeBigint: 3, set: 258, map: 259 } as const
 
@@ -45,7 +60,10 @@ export function halfFloat(bits: number): number {
 }
 
 /** Reads the head at `at`. Bytes that are missing count as zeros. */
-export function readHead(bytes: Uint8Array, at: number): { major: number; argument: number; end: number } {
+export function readHead(
+  bytes: Uint8Array,
+  at: number
+): { major: number; argument: number; end: number } {
   const first = bytes[at] ?? 0
   const low = first & 0x1f
   const end = at + 1 + (low < 24 ? 0 : 1 << (low & 3))

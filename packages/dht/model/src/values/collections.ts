@@ -48,7 +48,9 @@ export const boxedCollection: CollectionBuilder = (items, isMap) => {
   if (keys.length <= FEW_KEYS) return plainCollection(items, isMap)
   if (repeatsNumber(keys)) return undefined
   // A collection stores the key -0 as 0.
-  const boxed = items.map((item, at) => (isNumericKey(item, at) ? Object(item === 0 ? 0 : item) : item))
+  const boxed = items.map((item, at) =>
+    isNumericKey(item, at) ? Object(item === 0 ? 0 : item) : item
+  )
   return plainCollection(boxed, isMap)
 }
 
@@ -64,7 +66,9 @@ export class BoxedBytes {
 /** A key without its box. @param size of its collection */
 export function unboxed<T>(key: T, size: number): T {
   if (key instanceof BoxedBytes) return key.bytes as T
-  return size > FEW_KEYS && (key instanceof Number || key instanceof BigInt) ? (key.valueOf() as T) : key
+  return size > FEW_KEYS && (key instanceof Number || key instanceof BigInt)
+    ? (key.valueOf() as T)
+    : key
 }
 
 /** The members of a Set, or the entries of a Map, without boxes. */
@@ -83,5 +87,8 @@ function repeatsNumber(keys: readonly Value[]): boolean {
   if (new Set(bigints.map((key) => `${key.toString(16)}n`)).size < bigints.length) return true
   const numbers = new Float64Array(keys.filter((key) => typeof key === 'number')).sort()
   // NaN is sorted to the end, and equals itself as a key.
-  return Number.isNaN(numbers.at(-2)) || numbers.some((number, at) => at > 0 && number === numbers[at - 1])
+  return (
+    Number.isNaN(numbers.at(-2)) ||
+    numbers.some((number, at) => at > 0 && number === numbers[at - 1])
+  )
 }

@@ -32,7 +32,9 @@ export function encodedToJson(bytes: EncodedValue, hasTypes: boolean): WrittenJs
 /** Thrown from any depth of `Writer` to give up. `encodedToJson` catches it. */
 const UNUSUAL = new Error('the value is left to the decoder')
 
-const [QUOTE, COMMA, ZERO, COLON, BACKSLASH, UNDERSCORE, DOLLAR] = [0x22, 0x2c, 0x30, 0x3a, 0x5c, 0x5f, 0x24]
+const [QUOTE, COMMA, ZERO, COLON, BACKSLASH, UNDERSCORE, DOLLAR] = [
+  0x22, 0x2c, 0x30, 0x3a, 0x5c, 0x5f, 0x24
+]
 const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d]
 
 /** What a Map becomes in plain JSON: an object, or an array of pairs. */
@@ -48,7 +50,9 @@ class Literal {
   constructor(text: string) {
     const bytes = new DataView(new TextEncoder().encode(`${text}   `).buffer)
     this.length = text.length
-    this.words = Int32Array.from({ length: Math.ceil(text.length / 4) }, (_, at) => bytes.getInt32(4 * at))
+    this.words = Int32Array.from({ length: Math.ceil(text.length / 4) }, (_, at) =>
+      bytes.getInt32(4 * at)
+    )
   }
 }
 
@@ -213,7 +217,9 @@ class Writer {
       return
     }
     if (this.#hasTypes)
-      this.#literal(tag === CBOR_TAG.date ? OPENING.date : tag === CBOR_TAG.set ? OPENING.set : OPENING.map)
+      this.#literal(
+        tag === CBOR_TAG.date ? OPENING.date : tag === CBOR_TAG.set ? OPENING.set : OPENING.map
+      )
     if (tag === CBOR_TAG.date) this.#date()
     else if (tag === CBOR_TAG.set) this.#items(depth)
     else if (tag !== CBOR_TAG.map) throw UNUSUAL
@@ -283,7 +289,8 @@ class Writer {
       if (count > 1) keys.push(key, this.#at)
       this.#skip(depth, shapes)
     }
-    const hasNames = texts + numbers === count && (texts === 0 || numbers === 0 || this.#differAsText(keys))
+    const hasNames =
+      texts + numbers === count && (texts === 0 || numbers === 0 || this.#differAsText(keys))
     shapes[start] = hasNames ? AS_OBJECT : AS_PAIRS
   }
 
@@ -306,7 +313,8 @@ class Writer {
     }
     if (major === MAJOR.array || major === MAJOR.map) {
       const count = this.#count(major, depth + 1)
-      for (let left = major === MAJOR.map ? 2 * count : count; left > 0; left--) this.#skip(depth + 1, shapes)
+      for (let left = major === MAJOR.map ? 2 * count : count; left > 0; left--)
+        this.#skip(depth + 1, shapes)
     } else if (major === MAJOR.text || major === MAJOR.bytes) this.#take(this.#head(major))
     else this.#skipHead()
   }
@@ -419,7 +427,8 @@ class Writer {
   }
 
   #literal({ length, words }: Literal): void {
-    for (let at = 0; at < words.length; at++) OUT_WORDS.setInt32(this.#length + 4 * at, words[at] as number)
+    for (let at = 0; at < words.length; at++)
+      OUT_WORDS.setInt32(this.#length + 4 * at, words[at] as number)
     this.#length += length
   }
 

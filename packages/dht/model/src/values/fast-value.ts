@@ -117,7 +117,9 @@ function writeNumber(value: number): true {
     return value < 0 ? writeHead(MAJOR.negative, -1 - value) : writeHead(MAJOR.unsigned, value)
   if (Math.fround(value) !== value && !Number.isNaN(value)) {
     FLOAT.setFloat64(0, value)
-    return writeByte(SIMPLE.double) && writeWord(FLOAT.getInt32(0), 4) && writeWord(FLOAT.getInt32(4), 4)
+    return (
+      writeByte(SIMPLE.double) && writeWord(FLOAT.getInt32(0), 4) && writeWord(FLOAT.getInt32(4), 4)
+    )
   }
   const half = Number.isNaN(value) ? 0x7e00 : halfBits(value)
   if (half !== undefined) return writeByte(SIMPLE.half) && writeWord(half, 2)
@@ -284,12 +286,15 @@ function read(level: number): Value | typeof UNSUPPORTED {
   // Major type 7 has the simple values and the floats.
   if (major === 7) {
     if (first === SIMPLE.null) return null
-    return first === SIMPLE.true || first === SIMPLE.false ? first === SIMPLE.true : readFloat(first)
+    return first === SIMPLE.true || first === SIMPLE.false
+      ? first === SIMPLE.true
+      : readFloat(first)
   }
   const argument = readArgument(first & 0x1f)
   if (argument < 0 || readAt > source.length) return UNSUPPORTED
   if (major === MAJOR.unsigned) return argument
-  if (major === MAJOR.negative) return argument < Number.MAX_SAFE_INTEGER ? -1 - argument : UNSUPPORTED
+  if (major === MAJOR.negative)
+    return argument < Number.MAX_SAFE_INTEGER ? -1 - argument : UNSUPPORTED
   if (major === MAJOR.tag) return readTagged(argument, level)
   // Each item takes at least one byte.
   if (readAt + argument > source.length) return UNSUPPORTED
@@ -300,7 +305,8 @@ function read(level: number): Value | typeof UNSUPPORTED {
 }
 
 function readFloat(first: number): number | typeof UNSUPPORTED {
-  const length = first === SIMPLE.half ? 2 : first === SIMPLE.single ? 4 : first === SIMPLE.double ? 8 : 0
+  const length =
+    first === SIMPLE.half ? 2 : first === SIMPLE.single ? 4 : first === SIMPLE.double ? 8 : 0
   if (length === 0 || readAt + length > source.length) return UNSUPPORTED
   for (let index = 0; index < length; index++) FLOAT.setUint8(index, source[readAt++] as number)
   if (first === SIMPLE.half) return halfFloat(FLOAT.getUint16(0))
@@ -316,7 +322,9 @@ function readTagged(tag: number, level: number): Value | typeof UNSUPPORTED {
   if (major === MAJOR.bytes && tag === CBOR_TAG.negativeBigint) return -1n - readMagnitude(count)
   if (level >= VALUE_DEPTH) return UNSUPPORTED
   if (major === MAJOR.array && tag === CBOR_TAG.set) return readCollection(count, false, level + 1)
-  return major === MAJOR.map && tag === CBOR_TAG.map ? readCollection(count, true, level + 1) : UNSUPPORTED
+  return major === MAJOR.map && tag === CBOR_TAG.map
+    ? readCollection(count, true, level + 1)
+    : UNSUPPORTED
 }
 
 /** Reads an item that must not be a collection. At the deepest level, `read` refuses those. */
@@ -336,7 +344,8 @@ function readMagnitude(length: number): bigint {
   // A number holds six bytes exactly.
   if (length > 6) return BigInt(`0x${textFrom(start, 'hex')}`)
   let magnitude = 0
-  for (let index = start; index < readAt; index++) magnitude = magnitude * 256 + (source[index] as number)
+  for (let index = start; index < readAt; index++)
+    magnitude = magnitude * 256 + (source[index] as number)
   return BigInt(magnitude)
 }
 
@@ -351,7 +360,8 @@ function readArgument(additional: number): number {
   const length = 1 << (additional - 24)
   if (additional > 27 || readAt + length > source.length) return -1
   let argument = 0
-  for (let index = 0; index < length; index++) argument = argument * 256 + (source[readAt++] as number)
+  for (let index = 0; index < length; index++)
+    argument = argument * 256 + (source[readAt++] as number)
   return argument <= Number.MAX_SAFE_INTEGER ? argument : -1
 }
 
@@ -401,7 +411,8 @@ function asciiFrom(start: number): string {
   // V8 copies shorter texts when it joins them. Longer ones would stay in pieces.
   if (readAt - start > 12) return textFrom(start, 'latin1')
   let text = ''
-  for (let index = start; index < readAt; index++) text += String.fromCharCode(source[index] as number)
+  for (let index = start; index < readAt; index++)
+    text += String.fromCharCode(source[index] as number)
   return text
 }
 
@@ -425,7 +436,8 @@ function readObject(count: number, level: number): Value | typeof UNSUPPORTED {
   for (let index = 0; index < count; index++) {
     const name = readScalar()
     // If a name occurs twice, the general decoder reports it.
-    if (typeof name !== 'string' || name === '__proto__' || Object.hasOwn(found, name)) return UNSUPPORTED
+    if (typeof name !== 'string' || name === '__proto__' || Object.hasOwn(found, name))
+      return UNSUPPORTED
     const property = read(level)
     if (property === UNSUPPORTED) return UNSUPPORTED
     found[name] = property

@@ -23,7 +23,8 @@ export class FieldReader {
     for (let at = 0; at < a.length; at += 2) {
       const length = (a[at + 1] as number) - (a[at] as number)
       if (length !== (b[at + 1] as number) - (b[at] as number)) return false
-      if (!areSameRuns(one, a[at] as number, a[at + 1] as number, other, b[at] as number)) return false
+      if (!areSameRuns(one, a[at] as number, a[at + 1] as number, other, b[at] as number))
+        return false
     }
     return true
   }
@@ -43,7 +44,9 @@ export class FieldReader {
   encoded(state: EncodedValue): (EncodedValue | undefined)[] {
     const places = this.#find(state)
     return this.#names.map((_, at) =>
-      places[2 * at] === 0 ? undefined : new Uint8Array(state.subarray(places[2 * at], places[2 * at + 1]))
+      places[2 * at] === 0
+        ? undefined
+        : new Uint8Array(state.subarray(places[2 * at], places[2 * at + 1]))
     )
   }
 
@@ -58,7 +61,8 @@ export class FieldReader {
       at = afterItem(state, start)
       for (let index = 0; index < names.length; index++) {
         const name = names[index] as Uint8Array
-        if (name.length !== start - text || !areSameRuns(name, 0, name.length, state, text)) continue
+        if (name.length !== start - text || !areSameRuns(name, 0, name.length, state, text))
+          continue
         places[2 * index] = start
         places[2 * index + 1] = at
         missing--

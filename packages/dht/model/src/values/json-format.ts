@@ -52,7 +52,13 @@ export function isFormName(name: string): boolean {
 /** `object[name] = value` that also works for `__proto__`, where an assignment would change the prototype. */
 export function setOwn<T>(object: Record<string, T>, name: string, value: T): void {
   if (name !== '__proto__') object[name] = value
-  else Object.defineProperty(object, name, { value, writable: true, enumerable: true, configurable: true })
+  else
+    Object.defineProperty(object, name, {
+      value,
+      writable: true,
+      enumerable: true,
+      configurable: true
+    })
 }
 
 /** Decodes the contents of the forms. A function that checks its input throws `MalformedForm`. */
@@ -97,7 +103,8 @@ function readPart(json: unknown, step: string | number, depth: number, reader: J
 }
 
 function read(json: unknown, depth: number, reader: JsonReader): Value {
-  if (depth > 1_000 && reader.isStrict) throw reader.invalid('the JSON is nested deeper than 1,000 levels')
+  if (depth > 1_000 && reader.isStrict)
+    throw reader.invalid('the JSON is nested deeper than 1,000 levels')
   if (Array.isArray(json)) return json.map((part, at) => readPart(part, at, depth, reader))
   if (!isPlainObject(json)) return json as Value
   const names = Object.keys(json)

@@ -15,7 +15,11 @@ type Fractions = 'rounded' | 'exact'
  * @param what the name of the text in an error message, such as "the body"
  * @throws ModelError VALUE_INVALID
  */
-export function parseJsonText(text: string, what: string, fractions: Fractions = 'rounded'): unknown {
+export function parseJsonText(
+  text: string,
+  what: string,
+  fractions: Fractions = 'rounded'
+): unknown {
   let json: unknown
   try {
     json = JSON.parse(text)
@@ -46,7 +50,8 @@ function checkNumbers(text: string, what: string, fractions: Fractions): number 
     else if (code === MINUS || (code >= ZERO && code <= NINE)) {
       const start = at
       let hasExponent = false
-      while (isInNumber(text.charCodeAt(at + 1))) hasExponent = text.charCodeAt(++at) > NINE || hasExponent
+      while (isInNumber(text.charCodeAt(at + 1)))
+        hasExponent = text.charCodeAt(++at) > NINE || hasExponent
       if (hasExponent || at + 1 - start >= INEXACT_DIGITS)
         checkNumber(text.slice(start, at + 1), what, fractions)
     }
@@ -69,7 +74,8 @@ function namesIn(json: unknown, depth: number): number {
   if (Array.isArray(json)) for (const item of json) names += namesIn(item, depth + 1)
   else
     for (const name of Object.keys(json))
-      names += name === '__proto__' ? Number.NaN : 1 + namesIn(json[name as keyof object], depth + 1)
+      names +=
+        name === '__proto__' ? Number.NaN : 1 + namesIn(json[name as keyof object], depth + 1)
   return names
 }
 
@@ -92,7 +98,8 @@ function checkNames(text: string, what: string): void {
       if (name === '__proto__') throw invalid(`${what} has a property named __proto__`)
       const before = levels.pop()
       const names = typeof before === 'string' ? new Set([before]) : before
-      if (names?.has(name)) throw invalid(`${what} repeats the name ${JSON.stringify(name.slice(0, 100))}`)
+      if (names?.has(name))
+        throw invalid(`${what} repeats the name ${JSON.stringify(name.slice(0, 100))}`)
       levels.push(names?.add(name) ?? name)
     }
   }
@@ -119,7 +126,9 @@ function checkNumber(written: string, what: string, fractions: Fractions): void 
 /** Many programs print a double with 17 digits, so 0.10000000000000001 stands for 0.1. */
 function isRounded(written: string, number: number): boolean {
   const significant = (text: string) => digitsOf(text.replace(/^[-0.]+|\.|e.*/gi, ''))
-  return ![number.toExponential(), number.toExponential(16)].map(significant).includes(significant(written))
+  return ![number.toExponential(), number.toExponential(16)]
+    .map(significant)
+    .includes(significant(written))
 }
 
 /** The digits without the sign and without zeros at the end. */

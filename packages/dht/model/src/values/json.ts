@@ -79,7 +79,11 @@ function plain(value: BuiltIn): unknown {
 function hasNames(map: Map<Value, Value>): boolean {
   for (const stored of map.keys()) {
     const key = unboxed(stored, map.size)
-    if (typeof key === 'number' ? map.has(String(key)) : typeof key !== 'string' || key === '__proto__')
+    if (
+      typeof key === 'number'
+        ? map.has(String(key))
+        : typeof key !== 'string' || key === '__proto__'
+    )
       return false
   }
   return true
@@ -105,7 +109,8 @@ export function boxedFromJson(json: unknown): Value {
 export function encodeJson(json: unknown, what: string, max: number): EncodedValue {
   const short = new Map<unknown, Uint8Array>()
   const isShort = (text: unknown) => typeof text === 'string' && text.length <= 4
-  const distinct = (item: Value) => (item instanceof Uint8Array ? (new BoxedBytes(item) as never) : item)
+  const distinct = (item: Value) =>
+    item instanceof Uint8Array ? (new BoxedBytes(item) as never) : item
   const value = readJson(json, {
     ...STRICT,
     bytes: (text) => (isShort(text) ? short.getOrInsertComputed(text, bytesOf) : bytesOf(text)),
@@ -135,7 +140,8 @@ function withoutRepeats(build: CollectionBuilder): JsonReader['collection'] {
 }
 
 /** A day, or a time with its zone. Without a zone it would depend on the machine that reads it. */
-const ISO_DATE = /^((?:\d{4}|[+-]\d{6})-\d\d-(\d\d))(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/i
+const ISO_DATE =
+  /^((?:\d{4}|[+-]\d{6})-\d\d-(\d\d))(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/i
 
 /** The milliseconds since 1970, or NaN if the text is no date in ISO 8601. */
 export function timeOfText(text: string): number {
@@ -146,7 +152,8 @@ function dateOf(text: unknown): Date {
   const [, day, number] = (typeof text === 'string' && ISO_DATE.exec(text)) || []
   const date = new Date(day === undefined ? Number.NaN : (text as string))
   // JavaScript reads February 30 as a day in March.
-  if (!Number.isNaN(date.getTime()) && new Date(day as string).getUTCDate() === Number(number)) return date
+  if (!Number.isNaN(date.getTime()) && new Date(day as string).getUTCDate() === Number(number))
+    return date
   throw new MalformedForm(
     'a Date must be a day that exists, in ISO 8601 and with a zone if it has a time, such as "2026-01-31T12:00:00Z"'
   )
@@ -163,13 +170,18 @@ function bytesOf(text: unknown): Uint8Array {
     const bytes = unshared(new Uint8Array(buffer, byteOffset, length))
     const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0
     // The decoder skips characters that are not base64, but accepts the two of base64url.
-    if (bytes.length === (text.length / 4) * 3 - padding && !text.includes('-') && !text.includes('_'))
+    if (
+      bytes.length === (text.length / 4) * 3 - padding &&
+      !text.includes('-') &&
+      !text.includes('_')
+    )
       return bytes
   }
   throw new MalformedForm('$bytes must be text in base64, with padding')
 }
 
 function numberOf(text: unknown): number {
-  if (text === 'NaN' || text === 'Infinity' || text === '-Infinity' || text === '-0') return Number(text)
+  if (text === 'NaN' || text === 'Infinity' || text === '-Infinity' || text === '-0')
+    return Number(text)
   throw new MalformedForm('$number must be "NaN", "Infinity", "-Infinity" or "-0"')
 }

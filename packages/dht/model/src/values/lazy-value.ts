@@ -16,7 +16,11 @@ const unread = new WeakMap<WithValue, EncodedValue>()
  * The other properties, preceded by a `value` that behaves like an ordinary property.
  * @param what as for `decodeValue`
  */
-export function withLazyValue<T extends object>(bytes: EncodedValue, what: string, others: T): WithValue & T {
+export function withLazyValue<T extends object>(
+  bytes: EncodedValue,
+  what: string,
+  others: T
+): WithValue & T {
   if (bytes.length < LAZY_BYTES) return { value: decodeValue(bytes, what), ...others }
   const holder = {
     get value(): Value {
@@ -40,7 +44,11 @@ export function unreadBytesOf(holder: WithValue): EncodedValue | undefined {
 }
 
 /** Like `encodeValue(holder.value)`, without decoding a lazy value. */
-export function encodeValueOf(holder: WithValue, what: string, max = PLAIN_VALUE_BYTES): EncodedValue {
+export function encodeValueOf(
+  holder: WithValue,
+  what: string,
+  max = PLAIN_VALUE_BYTES
+): EncodedValue {
   const bytes = unread.get(holder)
   return bytes === undefined ? encodeValue(holder.value, what, max) : withinSize(bytes, what, max)
 }
@@ -48,6 +56,7 @@ export function encodeValueOf(holder: WithValue, what: string, max = PLAIN_VALUE
 /** All properties but `value`, which a spread would read. */
 export function besidesValue<T extends WithValue>(holder: T): Omit<T, 'value'> {
   const others: Partial<T> = {}
-  for (const name of Object.keys(holder) as (keyof T)[]) if (name !== 'value') others[name] = holder[name]
+  for (const name of Object.keys(holder) as (keyof T)[])
+    if (name !== 'value') others[name] = holder[name]
   return others as T
 }

@@ -64,9 +64,11 @@ function decodeWith(build: CollectionBuilder, bytes: EncodedValue, what: string)
 /** Turns the result of a request into what its caller gets. @param what as for `decodeValue` */
 export type ResultDecoder = (bytes: EncodedValue, what: string) => Value
 
-export const decodeResult: ResultDecoder = (bytes, what) => decodeValue(bytes, what, PLAIN_VALUE_BYTES)
+export const decodeResult: ResultDecoder = (bytes, what) =>
+  decodeValue(bytes, what, PLAIN_VALUE_BYTES)
 
-export const decodeBoxedResult: ResultDecoder = (bytes, what) => decodeBoxed(bytes, what, PLAIN_VALUE_BYTES)
+export const decodeBoxedResult: ResultDecoder = (bytes, what) =>
+  decodeBoxed(bytes, what, PLAIN_VALUE_BYTES)
 
 /** The key of a ResultDecoder among the options of a get, a call, a watch or a join. It is for a caller that only passes results on. */
 export const DECODER = Symbol('decoder')
@@ -105,7 +107,10 @@ function decodeAny(build: CollectionBuilder, bytes: EncodedValue, what: string):
     value = decode(bytes, { ...decodingWith(build), tokenizer: tokensOf(bytes) })
   } catch (error) {
     // Any error, also a RangeError because of deep nesting, means that the bytes are malformed.
-    throw new ModelError('VALUE_INVALID', `${what} is not well-formed CBOR: ${(error as Error).message}`)
+    throw new ModelError(
+      'VALUE_INVALID',
+      `${what} is not well-formed CBOR: ${(error as Error).message}`
+    )
   }
   check(value, what, 0)
   return value as Value
@@ -114,7 +119,8 @@ function decodeAny(build: CollectionBuilder, bytes: EncodedValue, what: string):
 function check(value: unknown, path: string, depth: number): void {
   switch (typeof value) {
     case 'string':
-      if (!value.isWellFormed()) throw invalid(path, 'is text with a lone surrogate, which UTF-8 cannot hold')
+      if (!value.isWellFormed())
+        throw invalid(path, 'is text with a lone surrogate, which UTF-8 cannot hold')
       return
     case 'boolean':
     case 'bigint':
@@ -131,7 +137,10 @@ function check(value: unknown, path: string, depth: number): void {
     return
   }
   if (depth >= VALUE_DEPTH)
-    throw invalid(withoutRounds(path), `is nested deeper than ${VALUE_DEPTH} levels, or contains itself`)
+    throw invalid(
+      withoutRounds(path),
+      `is nested deeper than ${VALUE_DEPTH} levels, or contains itself`
+    )
   if (Array.isArray(value)) {
     for (let at = 0; at < value.length; at++) check(value[at], `${path}[${at}]`, depth + 1)
     return
@@ -156,7 +165,11 @@ function check(value: unknown, path: string, depth: number): void {
 function tokensOf(bytes: EncodedValue): Pick<Tokenizer, 'done' | 'next' | 'pos'> {
   // The tokenizer takes slices, and those of a Buffer would share its memory.
   const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
-  const tokens = new Tokenizer(plain, { allowBigInt: true, allowIndefinite: true, allowUndefined: false })
+  const tokens = new Tokenizer(plain, {
+    allowBigInt: true,
+    allowIndefinite: true,
+    allowUndefined: false
+  })
   let followsMapTag = false
   return {
     done: () => tokens.done(),

@@ -5,7 +5,13 @@
 const SHORT_BYTES = 64
 
 /** Copies the bytes from `start` up to `end`. */
-export function copyBytes(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): void {
+export function copyBytes(
+  from: Uint8Array,
+  start: number,
+  end: number,
+  to: Uint8Array,
+  at: number
+): void {
   if (end - start > SHORT_BYTES) to.set(from.subarray(start, end), at)
   else for (let index = start; index < end; index++) to[at + index - start] = from[index] as number
 }
@@ -35,9 +41,16 @@ export function areSameBytes(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /** Whether `a[start..end]` equals the bytes of `b` starting at `at`. */
-export function areSameRuns(a: Uint8Array, start: number, end: number, b: Uint8Array, at: number): boolean {
+export function areSameRuns(
+  a: Uint8Array,
+  start: number,
+  end: number,
+  b: Uint8Array,
+  at: number
+): boolean {
   if (at + end - start > b.length) return false
-  if (end - start > 256) return Buffer.compare(a.subarray(start, end), b.subarray(at, at + end - start)) === 0
+  if (end - start > 256)
+    return Buffer.compare(a.subarray(start, end), b.subarray(at, at + end - start)) === 0
   for (let index = start; index < end; index++) if (a[index] !== b[at + index - start]) return false
   return true
 }

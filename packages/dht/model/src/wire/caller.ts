@@ -101,9 +101,11 @@ function readAttempt(from: Reader): Attempt {
     id: from.utf8('the id', IDEMPOTENCY_KEY_CHARACTERS),
     scope: from.text('the scope', IDEMPOTENCY_KEY_CHARACTERS)
   }
-  if (flags & ATTEMPT.elapsedMs) attempt.elapsedMs = fromLegacyElapsed(attempt.id, from.varint('elapsedMs'))
+  if (flags & ATTEMPT.elapsedMs)
+    attempt.elapsedMs = fromLegacyElapsed(attempt.id, from.varint('elapsedMs'))
   if (flags & ATTEMPT.ttlMs) attempt.ttlMs = from.varint('ttlMs')
-  if (flags & ATTEMPT.after) attempt.after = from.utf8('the predecessor', IDEMPOTENCY_KEY_CHARACTERS)
+  if (flags & ATTEMPT.after)
+    attempt.after = from.utf8('the predecessor', IDEMPOTENCY_KEY_CHARACTERS)
   return attempt
 }
 

@@ -20,7 +20,9 @@ export const HASH = hex(64)
 export function writeCode(to: Writer, code: Code): void {
   const { source, hash, handlers, signature, isOmitted } = code
   const hasFields = CODE_FIELDS.hasAny(code)
-  to.byte((signature === undefined ? 0 : SIGNATURE) | (isOmitted ? OMITTED : 0) | (hasFields ? FIELDS : 0))
+  to.byte(
+    (signature === undefined ? 0 : SIGNATURE) | (isOmitted ? OMITTED : 0) | (hasFields ? FIELDS : 0)
+  )
   if (isOmitted) HASH.write(to, hash)
   else to.text(source)
   to.varint(handlers.length)

@@ -83,7 +83,8 @@ export function encodeMessageInPieces(message: Message): readonly [Uint8Array, U
 export function decodeMessage(bytes: Uint8Array): Message {
   const message = decodeChecked(bytes, FRAME_BYTES, 'MESSAGE_INVALID', 'the message', readMarking)
   // If the record is stored unchanged, the disk gets a copy of these bytes.
-  if (message.type === 'write') lastEncoded = { record: message.record, bytes: bytes.subarray(recordAt) }
+  if (message.type === 'write')
+    lastEncoded = { record: message.record, bytes: bytes.subarray(recordAt) }
   return message
 }
 

@@ -19,7 +19,10 @@ export type TypeOf<Declared> = Declared extends Codec<infer T> ? T : never
 // ── numbers, text and bytes ──
 
 export function whole(min = 0, max = Number.MAX_SAFE_INTEGER): Codec<number> {
-  return { write: (to, number) => to.varint(number), read: (from, name) => from.varint(name, min, max) }
+  return {
+    write: (to, number) => to.varint(number),
+    read: (from, name) => from.varint(name, min, max)
+  }
 }
 
 export const BOOLEAN: Codec<boolean> = {
@@ -52,7 +55,10 @@ function writeText(to: Writer, value: string): void {
 
 /** Bytes that are held as text, with one character for each, as the keys of a group's state are. */
 export function latin1(maxBytes: number): Codec<string> {
-  return { write: (to, value) => to.latin1(value), read: (from, name) => from.latin1(name, maxBytes) }
+  return {
+    write: (to, value) => to.latin1(value),
+    read: (from, name) => from.latin1(name, maxBytes)
+  }
 }
 
 export function hex(digits: number): Codec<string> {
@@ -133,7 +139,11 @@ type ObjectOf<F extends Fields> = Flat<
 
 /** An object. Another struct can include its `fields`. */
 export function struct<F extends Fields>(fields: F): Codec<ObjectOf<F>> & { readonly fields: F } {
-  const all = Object.entries(fields).map(([name, codec]) => ({ name, codec, isOptional: isOptional(codec) }))
+  const all = Object.entries(fields).map(([name, codec]) => ({
+    name,
+    codec,
+    isOptional: isOptional(codec)
+  }))
   return {
     fields,
     write(to, object: Readonly<Record<string, unknown>>) {
@@ -177,7 +187,10 @@ function isOptional(codec: Codec<unknown>): codec is Optional<unknown> {
 }
 
 /** One object with the fields of two codecs. */
-export function merged<A extends object, B extends object>(first: Codec<A>, second: Codec<B>): Codec<A & B> {
+export function merged<A extends object, B extends object>(
+  first: Codec<A>,
+  second: Codec<B>
+): Codec<A & B> {
   return {
     write(to, object) {
       first.write(to, object)
@@ -228,7 +241,11 @@ export function mapped<T, Written>(
 }
 
 /** Refuses to read a value that is not valid. @param problem is the message of the error */
-export function checked<T>(codec: Codec<T>, isValid: (value: T) => boolean, problem: string): Codec<T> {
+export function checked<T>(
+  codec: Codec<T>,
+  isValid: (value: T) => boolean,
+  problem: string
+): Codec<T> {
   return {
     write: codec.write,
     read(from, name) {

@@ -65,14 +65,16 @@ export class TaggedFields<T extends Extensible> {
       const header = from.varint('the header of a field')
       if (header === END) break
       const tag = Math.floor(header / 2)
-      if (tag === 0 || tags.has(tag)) throw new WireError(`the tag ${tag} is invalid, or occurs twice`)
+      if (tag === 0 || tags.has(tag))
+        throw new WireError(`the tag ${tag} is invalid, or occurs twice`)
       tags.add(tag)
       const content = new Reader(from.view('a field', LARGE_RECORD_BYTES))
       const field = this.#fields.find((known) => known.tag === tag)
       if (field !== undefined) {
         value[field.name] = field.codec.read(content, field.name) as T[keyof T & string]
         content.end()
-      } else if (header % 2 === 1) throw new WireError(`the required field ${tag} is unknown to this version`)
+      } else if (header % 2 === 1)
+        throw new WireError(`the required field ${tag} is unknown to this version`)
       else if (unknown.length / 2 + from.at - start > UNKNOWN_BYTES)
         throw new WireError(`unknown fields take more than ${UNKNOWN_BYTES} bytes`)
       else unknown += Buffer.from(from.copySince(start)).toString('hex')

@@ -78,7 +78,9 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
       return to.varint(message.request)
     case 'read':
       to.byte(
-        (message.background ? BACKGROUND : 0) | (message.knows ? KNOWS : 0) | (message.brief ? BRIEF : 0)
+        (message.background ? BACKGROUND : 0) |
+          (message.knows ? KNOWS : 0) |
+          (message.brief ? BRIEF : 0)
       )
       to.text(message.key)
       if (message.knows !== undefined) writeCausalHistory(to, message.knows)

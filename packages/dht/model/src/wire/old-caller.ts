@@ -7,7 +7,9 @@ import { parseNumbered } from '../sessions.ts'
 import type { Millis } from '../time.ts'
 import type { Reader } from './reader.ts'
 
-export function readProofOrLegacyLogin(from: Reader): { readonly proof: string } | { readonly login: Login } {
+export function readProofOrLegacyLogin(
+  from: Reader
+): { readonly proof: string } | { readonly login: Login } {
   const proof = from.text('the proof', PROOF_CHARACTERS)
   return proof === '' ? { login: LOGIN.read(from, 'the login') } : { proof }
 }

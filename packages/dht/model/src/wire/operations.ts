@@ -28,7 +28,11 @@ export type RequestWithWay = Pick<Message & { type: 'request' }, 'request' | 'vi
 const GET = { payload: 1, alone: 2, pin: 4, source: 8, watching: 32, seconded: 64, instance: 128 }
 
 /** flags (payload, alone, pin, source, watching, seconded, instance) · payload · pin (32 bytes) · instance */
-export function writeGet(to: Writer, get: Omit<GetRequest, 'op'>, via: RequestWithWay['via']): void {
+export function writeGet(
+  to: Writer,
+  get: Omit<GetRequest, 'op'>,
+  via: RequestWithWay['via']
+): void {
   const { payload, alone, pin, source, watching, instance } = get
   to.byte(
     (payload === undefined ? 0 : GET.payload) |
@@ -53,7 +57,11 @@ function writeInstance(to: Writer, { mode, version, hash }: InstanceTerms): void
 
 function readInstance(from: Reader): InstanceTerms {
   const mode = from.oneOf('the mode', INSTANCE_MODES)
-  return { mode, version: from.varint('the version', 1, VECTOR_COUNTER), hash: HASH.read(from, 'the hash') }
+  return {
+    mode,
+    version: from.varint('the version', 1, VECTOR_COUNTER),
+    hash: HASH.read(from, 'the hash')
+  }
 }
 
 export function readGet(from: Reader, get: Mutable<GetRequest>): RequestWithWay {
@@ -76,10 +84,21 @@ function asCall(get: GetRequest): CallRequest | undefined {
   if (payload === undefined || instance === undefined || (pin ?? source ?? watching) !== undefined)
     return undefined
   if (instance.mode === 'upgrade' || instance.mode === 'remove') return undefined
-  return alone ? { op: 'call', key, payload, instance, alone } : { op: 'call', key, payload, instance }
+  return alone
+    ? { op: 'call', key, payload, instance, alone }
+    : { op: 'call', key, payload, instance }
 }
 
-const PUT = { code: 1, signature: 2, value: 4, context: 8, quorum: 16, expiresAt: 32, pin: 64, update: 128 }
+const PUT = {
+  code: 1,
+  signature: 2,
+  value: 4,
+  context: 8,
+  quorum: 16,
+  expiresAt: 32,
+  pin: 64,
+  update: 128
+}
 
 /**
  * flags (code, signature, value, context, quorum, expiresAt, pin, update) · code · signature · value · context · quorum
@@ -187,7 +206,8 @@ export function writeConditions(to: Writer, { match, noneMatch }: Conditions): v
 export function readConditions(from: Reader): Conditions {
   const flags = from.flags('the conditions', 0b1111)
   const conditions: Mutable<Conditions> = {}
-  if (flags & CONDITIONS.match) conditions.match = from.list('contexts', CONDITION_CONTEXTS, readVector)
+  if (flags & CONDITIONS.match)
+    conditions.match = from.list('contexts', CONDITION_CONTEXTS, readVector)
   if (flags & CONDITIONS.noneMatch)
     conditions.noneMatch = from.list('contexts', CONDITION_CONTEXTS, readVector)
   if (flags & CONDITIONS.matchAny) conditions.match = '*'

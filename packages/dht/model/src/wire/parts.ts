@@ -105,7 +105,9 @@ export function writeTimers(to: Writer, timers: readonly Timer[]): void {
     const { name, due, every, on, failures } = timer
     const hasFields = TIMER_FIELDS.hasAny(timer)
     to.byte(
-      (every === undefined ? 0 : EVERY) | (failures === undefined ? 0 : FAILURES) | (hasFields ? FIELDS : 0)
+      (every === undefined ? 0 : EVERY) |
+        (failures === undefined ? 0 : FAILURES) |
+        (hasFields ? FIELDS : 0)
     )
     to.text(name)
     to.varint(due)

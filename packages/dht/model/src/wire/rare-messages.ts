@@ -49,8 +49,14 @@ const KEYS = list(KEY, LISTED_KEYS)
 const MEMBERS = list(MEMBER, GOSSIP_MEMBERS)
 const COORDINATE = { write: writeCoordinate, read: readCoordinate }
 const RECORD: Codec<ObjectRecord> = { write: writeRecord, read: (from) => readRecord(from, true) }
-const WHOLE_RECORD: Codec<ObjectRecord> = { write: writeRecord, read: (from) => readRecord(from, false) }
-const CAPABILITY: Codec<string> = { write: (to, capability) => to.text(capability), read: readCapability }
+const WHOLE_RECORD: Codec<ObjectRecord> = {
+  write: writeRecord,
+  read: (from) => readRecord(from, false)
+}
+const CAPABILITY: Codec<string> = {
+  write: (to, capability) => to.text(capability),
+  read: readCapability
+}
 
 const GOSSIP_DIGEST: Codec<Uint8Array> = {
   write: (to, digest) => to.raw(digest),
@@ -68,7 +74,11 @@ const ANY_KEY: Codec<Key> = {
 }
 
 /** The sums of the parts of a region, of which there are at most 16. */
-const SUMS = checked(bytes(16 * SUM_BYTES), ({ length }) => length % SUM_BYTES === 0, 'a sum is cut off')
+const SUMS = checked(
+  bytes(16 * SUM_BYTES),
+  ({ length }) => length % SUM_BYTES === 0,
+  'a sum is cut off'
+)
 
 const DIGEST_OR_NONE = checked(
   bytes(CONTENT_DIGEST_BYTES),

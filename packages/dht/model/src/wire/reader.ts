@@ -136,7 +136,8 @@ export class Reader {
   oneOf<T>(name: string, allowed: readonly T[]): T {
     const index = this.byte()
     const found = allowed[index]
-    if (found === undefined) throw new WireError(`${name} is ${index}; it must be below ${allowed.length}`)
+    if (found === undefined)
+      throw new WireError(`${name} is ${index}; it must be below ${allowed.length}`)
     return found
   }
 

@@ -15,8 +15,19 @@ import {
 } from '../limits.ts'
 import type { Mutable } from '../mutable.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
-import { type CausalHistory, CONTENT_FIELDS, type ObjectRecord, type Sibling } from '../record/record.ts'
-import { type Actor, compareDots, covers, type EntryTimes, type VersionVector } from '../record/version.ts'
+import {
+  type CausalHistory,
+  CONTENT_FIELDS,
+  type ObjectRecord,
+  type Sibling
+} from '../record/record.ts'
+import {
+  type Actor,
+  compareDots,
+  covers,
+  type EntryTimes,
+  type VersionVector
+} from '../record/version.ts'
 import { readCode, writeCode } from './code.ts'
 import {
   ACTOR_DIGITS,
@@ -63,7 +74,8 @@ export function readRecord(from: Reader, mayOmit = false): ObjectRecord {
   const siblings: Sibling[] = []
   for (let left = from.varint('the siblings', 0, RECORD_SIBLINGS); left > 0; left--) {
     const sibling = readSibling(from, mayOmit)
-    if (!covers(known.context, sibling.dot)) throw new WireError('a sibling is unknown to the vector')
+    if (!covers(known.context, sibling.dot))
+      throw new WireError('a sibling is unknown to the vector')
     const before = siblings.at(-1)
     const order = before === undefined ? -1 : compareDots(before.dot, sibling.dot)
     if (order > 0) throw new WireError('siblings are out of order')
@@ -98,7 +110,10 @@ export function writeCausalHistory(to: Writer, { context, siblings }: CausalHist
 
 export function readCausalHistory(from: Reader): CausalHistory {
   const context = readVector(from)
-  return { context, siblings: from.list('versions', RECORD_SIBLINGS, () => ({ dot: readDot(from) })) }
+  return {
+    context,
+    siblings: from.list('versions', RECORD_SIBLINGS, () => ({ dot: readDot(from) }))
+  }
 }
 
 const [CODE, TIMERS, QUORUM, OWNER, EXPIRES, FIELDS] = [1, 2, 4, 8, 16, 32]
@@ -140,7 +155,10 @@ function readSibling(from: Reader, mayOmit: boolean): Sibling {
     kind,
     born: from.hex(INCARNATION_DIGITS / 2),
     writtenAt: from.varint('writtenAt'),
-    state: from.bytes('the state', flags & CODE ? HIGHEST_OBJECT_LIMITS.stateBytes : PLAIN_VALUE_BYTES)
+    state: from.bytes(
+      'the state',
+      flags & CODE ? HIGHEST_OBJECT_LIMITS.stateBytes : PLAIN_VALUE_BYTES
+    )
   }
   if (flags & CODE) sibling.code = readCode(from, mayOmit)
   if (flags & TIMERS) sibling.timers = readTimers(from)

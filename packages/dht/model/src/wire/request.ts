@@ -3,7 +3,13 @@
 import type { Message } from '../message.ts'
 import { fromLegacyPut } from '../old-data/conditions.ts'
 import { OWNER_CLAIM, OWNER_KEY } from '../record/ownership.ts'
-import type { ClientRequest, DeleteRequest, GetRequest, InspectRequest, PutRequest } from '../request.ts'
+import type {
+  ClientRequest,
+  DeleteRequest,
+  GetRequest,
+  InspectRequest,
+  PutRequest
+} from '../request.ts'
 import { CALLER_FIELDS, readCaller, writeCaller } from './caller.ts'
 import { list, oneOf, PRESENCE, text } from './codecs.ts'
 import { type Extensible, TaggedFields } from './fields.ts'
@@ -44,7 +50,11 @@ const FIELDS: Readonly<
   call: GET_FIELDS,
   put: new TaggedFields<PutRequest>({
     conditions: CONDITIONS,
-    restored: { tag: 2, codec: { write: writeRecord, read: (from) => readRecord(from) }, isRequired: true },
+    restored: {
+      tag: 2,
+      codec: { write: writeRecord, read: (from) => readRecord(from) },
+      isRequired: true
+    },
     over: { tag: 3, codec: oneOf(['set', 'deploy', 'rehearse']), isRequired: true },
     keeps: { tag: 4, codec: oneOf(['lifetime']), isRequired: true },
     unnamed: { tag: 12, codec: list(oneOf(['n', 'r', 'w']), 2) },

@@ -171,7 +171,10 @@ function readReplies(from: Reader): Reply[] {
 
 function readReply(from: Reader): Reply {
   const flags = from.flags('the reply', SILENT | OWNED | YIELDS | PARTIAL)
-  const reply: Mutable<Reply> = { dot: readDot(from), value: from.bytes('the value', PLAIN_VALUE_BYTES) }
+  const reply: Mutable<Reply> = {
+    dot: readDot(from),
+    value: from.bytes('the value', PLAIN_VALUE_BYTES)
+  }
   if (flags & SILENT) reply.silent = true
   if (flags & YIELDS) reply.yields = true
   if (flags & PARTIAL) reply.isPartial = true
@@ -299,7 +302,9 @@ export function writeFailure(to: Writer, { code, message, details }: Failure): v
   to.text(message.slice(0, MESSAGE_CHARACTERS))
   if (details === undefined) return to.varint(0)
   const entries = Object.entries(details)
-    .filter(([name]) => name !== '__proto__' && name.length <= MESSAGE_CHARACTERS && name.isWellFormed())
+    .filter(
+      ([name]) => name !== '__proto__' && name.length <= MESSAGE_CHARACTERS && name.isWellFormed()
+    )
     .slice(0, DETAILS)
   to.varint(entries.length + 1)
   for (const [name, detail] of entries) {

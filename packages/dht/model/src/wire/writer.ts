@@ -62,7 +62,8 @@ export class Writer {
     this.#reserve(MAX_VARINT_BYTES)
     let rest = value
     // Bit operators work on 32 bits only, so larger numbers are divided.
-    for (; rest >= 0x8000_0000; rest = Math.floor(rest / 0x80)) this.#slab[this.#at++] = (rest % 0x80) | 0x80
+    for (; rest >= 0x8000_0000; rest = Math.floor(rest / 0x80))
+      this.#slab[this.#at++] = (rest % 0x80) | 0x80
     for (; rest >= 0x80; rest >>>= 7) this.#slab[this.#at++] = (rest & 0x7f) | 0x80
     this.#slab[this.#at++] = rest
   }
@@ -114,7 +115,8 @@ export class Writer {
 
   /** Hexadecimal digits in lower case, two in each byte. */
   hex(text: string, digits: number): void {
-    if (text.length !== digits) throw new TypeError(`"${text.slice(0, 80)}" does not have ${digits} digits`)
+    if (text.length !== digits)
+      throw new TypeError(`"${text.slice(0, 80)}" does not have ${digits} digits`)
     this.#reserve(digits / 2)
     for (let at = 0; at < digits; at += 2) {
       const high = DIGITS[text.charCodeAt(at)] as number
@@ -159,7 +161,9 @@ export class Writer {
   /** Makes a new slab with room for the current message and this many more bytes. */
   #newSlab(bytes: number): void {
     const before = this.#slab.subarray(this.#start, this.#at)
-    this.#slab = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, 2 * before.length + bytes + TAIL_BYTES))
+    this.#slab = Buffer.allocUnsafeSlow(
+      Math.max(SLAB_BYTES, 2 * before.length + bytes + TAIL_BYTES)
+    )
     this.#memory = this.#slab.buffer
     this.#slab.set(before)
     this.#start = 0

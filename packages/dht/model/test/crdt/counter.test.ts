@@ -11,7 +11,13 @@ const RESTARTED = lineOf('0000000002aaaaaa')
 const OTHER = lineOf('0000000001bbbbbb')
 const ARCHIVE: Line = { ...lineOf('aaaaaa'), first: 0, to: 50 }
 
-const tombstone = (line: Line, removedAt = 50): Span => ({ line, from: 10, at: 20, sum: 3, removedAt })
+const tombstone = (line: Line, removedAt = 50): Span => ({
+  line,
+  from: 10,
+  at: 20,
+  sum: 3,
+  removedAt
+})
 
 function isKept(span: Span, line: Line, at = 90): boolean {
   return withoutTombstones([span], { line, at }).length === 1

@@ -50,6 +50,7 @@ export function tryDamagedStates(seed: string, count: number): void {
       () => writtenState(damaged, splitState(other!.state).plain, [], START),
       () => upgradedState(type, damaged, true, plain)
     ].map(unlessInvalid)
-    for (const state of results) if (state !== undefined) assert.ok(plainOf(state), `${seed}, round ${round}`)
+    for (const state of results)
+      if (state !== undefined) assert.ok(plainOf(state), `${seed}, round ${round}`)
   }
 }

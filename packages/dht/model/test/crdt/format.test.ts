@@ -8,7 +8,13 @@ import { excerptOf } from '../../src/crdt/excerpt.ts'
 import { BOOKKEEPING_FIELD, MAGIC, SEAL, seal, withBookkeeping } from '../../src/crdt/stored.ts'
 import { newNode, type TreeNode } from '../../src/crdt/tree.ts'
 import { type Line, Writers } from '../../src/crdt/writers.ts'
-import { createdState, decodeValue, encodeValue, splitState, upgradedState } from '../../src/index.ts'
+import {
+  createdState,
+  decodeValue,
+  encodeValue,
+  splitState,
+  upgradedState
+} from '../../src/index.ts'
 import type { Value } from '../../src/values/value.ts'
 import { WireError } from '../../src/wire/reader.ts'
 import { COUNTER, map, record, SET } from './types.ts'
@@ -26,7 +32,12 @@ function node(key: unknown, parts: Partial<TreeNode>, ...entries: TreeNode[]): T
 /** Writes a tree with these fields, and reads it again. */
 function reread(fields: TreeNode[], forged: Partial<OpenTree> = {}): OpenTree {
   const state = { count: 0, cart: new Map() } as Value
-  const tree = { declaration: TYPE, writers: new Writers([LINE]), root: node(null, {}, ...fields), ...forged }
+  const tree = {
+    declaration: TYPE,
+    writers: new Writers([LINE]),
+    root: node(null, {}, ...fields),
+    ...forged
+  }
   const head = readHeadOfTree(encodeTree(tree, state))
   return head.read(head.node, state)
 }
@@ -49,7 +60,11 @@ test('a tree that no write could have made is refused', () => {
     [/the last write is not the latest/, [], { open: openWrite(LINE.to) }],
     [/an actor is invalid/, [], withLine({ actor: 'aaaaaa' })],
     [/an actor is invalid/, [], withLine({ first: 0 })],
-    [/the declaration is invalid/, [], { declaration: record({ count: { type: 'counter', initial: 0.5 } }) }]
+    [
+      /the declaration is invalid/,
+      [],
+      { declaration: record({ count: { type: 'counter', initial: 0.5 } }) }
+    ]
   ]
   for (const [reason, fields, forged] of FORGED) assert.throws(() => reread(fields, forged), reason)
 })
@@ -69,7 +84,8 @@ test('the limit of spans applies to each line', () => {
 })
 
 test('only a well-formed declaration of a plain object is one', () => {
-  const nested = (depth: number): unknown => (depth === 0 ? SET : { type: 'map', of: nested(depth - 1) })
+  const nested = (depth: number): unknown =>
+    depth === 0 ? SET : { type: 'map', of: nested(depth - 1) }
   const isType = (x: unknown) => isDeclaration({ type: 'record', fields: { ok: SET, x } })
   const valid = [
     nested(15),
@@ -111,7 +127,11 @@ test('the bookkeeping is found at any place in a state, and only by its first by
 
   const stored = withBookkeeping(encodeValue({}), bookkeeping)
   const asArray = stored.with(-1 - bookkeeping.length, 0x80 + bookkeeping.length)
-  const others = [[1], { [BOOKKEEPING_FIELD]: Uint8Array.of(1, 2, 3) }, { '#halley:crdx': bookkeeping }]
+  const others = [
+    [1],
+    { [BOOKKEEPING_FIELD]: Uint8Array.of(1, 2, 3) },
+    { '#halley:crdx': bookkeeping }
+  ]
   for (const state of [asArray, stored.slice(0, -1), ...others.map((value) => encodeValue(value))])
     assert.deepEqual(splitState(state), { plain: state, bookkeeping: undefined })
 })
@@ -125,8 +145,13 @@ test('a write is sealed once, and other states stay as they are', () => {
   const open = createdState(record({ count: COUNTER }), encodeValue({ count: 1 }), undefined, 100)
   const sealed = seal(open, ACTOR, 5, false)
   const head = readHeadOfTree(splitState(sealed).bookkeeping!)
-  assert.deepEqual(head.read(head.node, { count: 1 }).writers.lines, [{ ...LINE, first: 5, to: 100 }])
-  const short = withBookkeeping(encodeValue({ text: 'a'.repeat(20) }), Uint8Array.of(...MAGIC, SEAL.open))
+  assert.deepEqual(head.read(head.node, { count: 1 }).writers.lines, [
+    { ...LINE, first: 5, to: 100 }
+  ])
+  const short = withBookkeeping(
+    encodeValue({ text: 'a'.repeat(20) }),
+    Uint8Array.of(...MAGIC, SEAL.open)
+  )
   for (const state of [sealed, short, encodeValue({ count: 1 })])
     assert.equal(seal(state, 'b'.repeat(16), 1, true), state)
 })
@@ -141,7 +166,11 @@ test('an excerpt has only the entries that differ, and a stand-in for a large va
   const stored = upgradedState(type, { state: before, writtenAt: 100 }, false, before)
   const { node, read } = readHeadOfTree(splitState(stored).bookkeeping!)
   const excerpt = excerptOf(type, { before, after, node }, undefined)
-  assert.deepEqual(decodeValue(excerpt.before), { gone: 1, tags: new Set(['tag 50']), text: '\0unchanged' })
+  assert.deepEqual(decodeValue(excerpt.before), {
+    gone: 1,
+    tags: new Set(['tag 50']),
+    text: '\0unchanged'
+  })
   const { root } = read(excerpt.node, decodeValue(excerpt.before))
   assert.deepEqual([...root.entries!.keys()], ['gone', 'tags', 'text'])
   assert.deepEqual(decodeValue(excerpt.after), { tags: new Set(['new']), text: '\0unchanged' })

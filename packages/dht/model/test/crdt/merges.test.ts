@@ -12,7 +12,11 @@ const SEEDS = Number(process.env.CRDT_SEEDS ?? 12)
 const START = Date.UTC(2030, 0, 1)
 const DAY = 86_400_000
 
-function assertAsModel(type: RecordDeclaration, { state, operations }: Version, when: string): void {
+function assertAsModel(
+  type: RecordDeclaration,
+  { state, operations }: Version,
+  when: string
+): void {
   assert.deepEqual(plainOf(state), modelValue(type, operations), when)
 }
 
@@ -20,7 +24,8 @@ function assertAsModel(type: RecordDeclaration, { state, operations }: Version, 
 function mergeAtRandom(type: RecordDeclaration, versions: readonly Version[], prng: Prng): Version {
   const left = [...versions, prng.pick(versions)]
   const take = () => left.splice(prng.below(left.length), 1)
-  while (left.length > 1) left.push(merge(type, [...take(), ...take(), ...(prng.chance(0.3) ? take() : [])]))
+  while (left.length > 1)
+    left.push(merge(type, [...take(), ...take(), ...(prng.chance(0.3) ? take() : [])]))
   return left[0]!
 }
 
@@ -79,9 +84,13 @@ for (const [name, type] of Object.entries(TYPES)) {
       for (let round = 1; round <= 45; round++) {
         const now = START + 8 * DAY * round
         // The first side always has the same node.
-        const sides = [1, 100 + round].map((database) => new Replica(type, database, history.at(-1)!))
+        const sides = [1, 100 + round].map(
+          (database) => new Replica(type, database, history.at(-1)!)
+        )
         for (const [index, side] of sides.entries()) side.writeAtRandom(now + index * DAY, prng)
-        history.push(mergeAtRandom(type, [...sides.map(({ version }) => version), prng.pick(history)], prng))
+        history.push(
+          mergeAtRandom(type, [...sides.map(({ version }) => version), prng.pick(history)], prng)
+        )
         if (round > 30) assertAsModel(type, history.at(-1)!, `seed ${seed}, round ${round}`)
       }
     }
@@ -90,12 +99,15 @@ for (const [name, type] of Object.entries(TYPES)) {
 
 test('an assignment beats what it has seen, even if its clock is behind', () => {
   const type = TYPES['latest, max and min']!
-  const [ahead, behind] = [1, 2].map((database) => new Replica(type, database, created(type, START))) as [
-    Replica,
-    Replica
-  ]
+  const [ahead, behind] = [1, 2].map(
+    (database) => new Replica(type, database, created(type, START))
+  ) as [Replica, Replica]
   ahead.write(START + DAY, (state) => Object.assign(state, { x: 1 }))
   behind.version = ahead.version
   behind.write(START + 1_000, (state) => Object.assign(state, { x: 2 }))
-  assert.deepEqual(plainOf(merge(type, [behind.version, ahead.version]).state), { x: 2, y: -9, z: 9 })
+  assert.deepEqual(plainOf(merge(type, [behind.version, ahead.version]).state), {
+    x: 2,
+    y: -9,
+    z: 9
+  })
 })

@@ -21,7 +21,9 @@ function inEffect(all: ReadonlySet<Operation>): Operation[] {
     later.seen.has(earlier) &&
     startsWith(earlier.path, later.path) &&
     (later.kind === 'remove' || later.kind === 'assign')
-  return [...all].filter((one) => one.kind !== 'remove' && ![...all].some((other) => undoes(other, one)))
+  return [...all].filter(
+    (one) => one.kind !== 'remove' && ![...all].some((other) => undoes(other, one))
+  )
 }
 
 export function modelValue(type: Declaration, all: ReadonlySet<Operation>): unknown {
@@ -30,7 +32,9 @@ export function modelValue(type: Declaration, all: ReadonlySet<Operation>): unkn
 
 /** The assignment that a `latest` field has. */
 export function winnerAt(path: Path, all: ReadonlySet<Operation>): Operation | undefined {
-  return latestOf(inEffect(all).filter((one) => one.kind === 'assign' && startsWith(one.path, path)))
+  return latestOf(
+    inEffect(all).filter((one) => one.kind === 'assign' && startsWith(one.path, path))
+  )
 }
 
 function latestOf(assignments: readonly Operation[]): Operation | undefined {
@@ -55,7 +59,10 @@ function valueAt(type: Declaration, path: Path, operations: readonly Operation[]
       return new Map(keys.map((key) => [key, valueAt(type.of, [...path, key], own)]))
     case 'record':
       return Object.fromEntries(
-        Object.entries(type.fields).map(([name, field]) => [name, valueAt(field, [...path, name], own)])
+        Object.entries(type.fields).map(([name, field]) => [
+          name,
+          valueAt(field, [...path, name], own)
+        ])
       )
   }
 }

@@ -49,7 +49,12 @@ export function created(type: RecordDeclaration, now: number): Version {
 const KEYS: readonly EntryKey[] = ['a'.repeat(260), 'b'.repeat(260), 1, '1']
 
 /** The bookkeeping after a write, without the shortcut of excerpt.ts. */
-function recordedInFull(state: Uint8Array, value: Value, written: Written, now: number): Uint8Array {
+function recordedInFull(
+  state: Uint8Array,
+  value: Value,
+  written: Written,
+  now: number
+): Uint8Array {
   const head = readHeadOfTree(splitState(state).bookkeeping!)
   const tree = head.read(head.node, plainOf(state))
   const open = openWrite(Math.max(now, tree.writers.latest + 1))
@@ -79,7 +84,8 @@ export class Replica {
     const { state } = this.version
     const value = plainOf(state)
     change(value)
-    const actor = this.starts.toString(16).padStart(10, '0') + this.#database.toString(16).padStart(6, '0')
+    const actor =
+      this.starts.toString(16).padStart(10, '0') + this.#database.toString(16).padStart(6, '0')
     const next = writtenState({ state, writtenAt: 0 }, encode(value), written, now)
     if (next !== state)
       assert.deepEqual(splitState(next).bookkeeping, recordedInFull(state, value, written, now))
@@ -93,8 +99,14 @@ export class Replica {
     const written: [Path, Path][] = []
 
     /** Returns whether it has written, and not only removed. */
-    const changeEntry = (container: Declaration, value: Loose, path: Path, isInMap: boolean): boolean => {
-      const key = container.type === 'record' ? prng.pick(Object.keys(container.fields)) : prng.pick(KEYS)
+    const changeEntry = (
+      container: Declaration,
+      value: Loose,
+      path: Path,
+      isInMap: boolean
+    ): boolean => {
+      const key =
+        container.type === 'record' ? prng.pick(Object.keys(container.fields)) : prng.pick(KEYS)
       const here = [...path, key]
       if (container.type !== 'record' && prng.chance(0.3)) {
         value.delete(key)
@@ -110,7 +122,8 @@ export class Replica {
       const isMap = container.type === 'map'
       const type = isMap ? container.of : (container as RecordDeclaration).fields[key as string]!
       const isNew = isMap && !value.has(key)
-      const set = (part: unknown) => (isMap ? value.set(key, part) : Reflect.set(value, key as string, part))
+      const set = (part: unknown) =>
+        isMap ? value.set(key, part) : Reflect.set(value, key as string, part)
       if (isNew) set(initialOf(type))
       const before = isMap ? value.get(key) : value[key as string]
       if (type.type === 'set' || type.type === 'map' || type.type === 'record') {
@@ -135,7 +148,8 @@ export class Replica {
       operations.push({ kind: 'enter', path })
       for (const [name, field] of Object.entries(type.type === 'record' ? type.fields : {})) {
         const here = [...path, name]
-        if (operations.some((one) => one.path.join() === here.join() && one.kind === 'assign')) continue
+        if (operations.some((one) => one.path.join() === here.join() && one.kind === 'assign'))
+          continue
         if (field.type === 'record') renew(field, here)
         const winner = field.type === 'latest' ? winnerAt(here, seen) : undefined
         if (winner !== undefined) operations.push(winner)

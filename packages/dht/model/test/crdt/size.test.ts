@@ -42,7 +42,9 @@ test('the size follows what is alive, after 200,000 additions and removals and 1
 })
 
 test('it is bounded even if each start is that of a new node', (t) => {
-  const [daily, hourly] = [DAY, DAY / 24].map((ms) => largestAfterRestarts((start) => start, ms, 400, 1))
+  const [daily, hourly] = [DAY, DAY / 24].map((ms) =>
+    largestAfterRestarts((start) => start, ms, 400, 1)
+  )
   t.diagnostic(`${daily} bytes with a new node each day, and ${hourly} with one each hour`)
   assert.ok(daily! < 10_000 && hourly! < 70_000, `${daily} and ${hourly} bytes`)
 })

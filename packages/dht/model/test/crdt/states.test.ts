@@ -20,13 +20,19 @@ const START = Date.UTC(2030, 0, 1)
 const DAY = 86_400_000
 
 const versionOf = (state: Uint8Array): Version => ({ state, operations: new Set() })
-const merged = (type: RecordDeclaration, ...versions: Version[]) => plainOf(merge(type, versions).state)
+const merged = (type: RecordDeclaration, ...versions: Version[]) =>
+  plainOf(merge(type, versions).state)
 const mapOf = (entries: object) => new Map(Object.entries(entries))
 
 let clock = START
 
 /** The version after a database has made the change. Each write is later than all before it. */
-function written(type: RecordDeclaration, version: Version, database: number, change: Change): Version {
+function written(
+  type: RecordDeclaration,
+  version: Version,
+  database: number,
+  change: Change
+): Version {
   const replica = new Replica(type, database, version)
   clock += 1_000
   replica.write(clock, change)
@@ -79,7 +85,8 @@ test('data that does not fit its type is refused with its place', () => {
   ]
   for (const [type, x, reason] of MISFITS)
     assert.throws(() => conformedState(record({ x: type }), encodeValue({ x })), reason)
-  const create = (data: object) => createdState(record({ x: COUNTER }), encodeValue(data), undefined, START)
+  const create = (data: object) =>
+    createdState(record({ x: COUNTER }), encodeValue(data), undefined, START)
   assert.throws(() => create({}), /x is missing/)
   assert.throws(() => create({ x: 0, '#halley:crdt': 1 }), /is reserved/)
 })
@@ -89,7 +96,10 @@ test('entries may lack fields unless those would make the state far larger', () 
     x: map(record({ inner: record({ text: { type: 'latest', initial: 'a'.repeat(1_000) } }) }))
   })
   const conform = (count: number, entry: object) =>
-    conformedState(type, encodeValue({ x: new Map(Array.from({ length: count }, (_, key) => [key, entry])) }))
+    conformedState(
+      type,
+      encodeValue({ x: new Map(Array.from({ length: count }, (_, key) => [key, entry])) })
+    )
   assert.ok(conform(60, {}).length > 60_000)
   assert.ok(conform(500, { inner: { text: 'b'.repeat(50) } }).length < 40_000)
   assert.throws(() => conform(70, {}), /lack most of their declared fields/)
@@ -99,7 +109,10 @@ test('a missing field counts towards that limit even if it has no initial value'
   const fields = Array.from({ length: 1_000 }, (_, name) => [`f${name}`, { type: 'latest' }])
   const type = record({ x: map(record(Object.fromEntries(fields))) })
   const x = new Map(Array.from({ length: 20 }, (_, key) => [key, {}]))
-  assert.throws(() => conformedState(type, encodeValue({ x })), /lack most of their declared fields/)
+  assert.throws(
+    () => conformedState(type, encodeValue({ x })),
+    /lack most of their declared fields/
+  )
 })
 
 test('the initial values of the state itself do not count towards it', () => {
@@ -118,8 +131,16 @@ test('two creations share the given data, add up their own counts, and undo no a
   const edited = written(type, create('a', START, 1), 1, (state) =>
     Object.assign(state, { note: 'set', title: 2 })
   )
-  assert.deepEqual(merged(type, edited, create('b', START + DAY, 1)), { count: 102, title: 2, note: 'set' })
-  assert.deepEqual(merged(type, edited, create('b', START + DAY, 3)), { count: 102, title: 3, note: 'set' })
+  assert.deepEqual(merged(type, edited, create('b', START + DAY, 1)), {
+    count: 102,
+    title: 2,
+    note: 'set'
+  })
+  assert.deepEqual(merged(type, edited, create('b', START + DAY, 3)), {
+    count: 102,
+    title: 3,
+    note: 'set'
+  })
 })
 
 test('adopted data counts once, that of the later version wins, and an assignment beats it', () => {
@@ -127,20 +148,34 @@ test('adopted data counts once, that of the later version wins, and an assignmen
   const early = adopted(type, { count: 9, tags: new Set([1]), title: 9, note: 9 })
   const late = adopted(type, { count: -5, tags: new Set([2]), title: 2, note: 2 }, START + DAY)
   const edited = written(type, early, 1, (state) => Object.assign(state, { count: 10, title: 1 }))
-  assert.deepEqual(merged(type, edited, late), { count: -4, tags: new Set([1, 2]), title: 1, note: 2 })
+  assert.deepEqual(merged(type, edited, late), {
+    count: -4,
+    tags: new Set([1, 2]),
+    title: 1,
+    note: 2
+  })
 })
 
 test('code without the types cannot hand its successor a forged history', () => {
   const type = record({ count: COUNTER })
   const [one, other] = [1, 2].map((database) => {
     const { state } = written(type, created(type, START), database, (value) => value.count++)
-    return versionOf(upgradedState(type, { state, writtenAt: START }, false, splitState(state).plain))
+    return versionOf(
+      upgradedState(type, { state, writtenAt: START }, false, splitState(state).plain)
+    )
   })
   assert.deepEqual(merged(type, one!, other!), { count: 1 })
 })
 
 test('an upgrade keeps the history of the fields that keep their type, also under a declared new name', () => {
-  const before = record({ gone: COUNTER, a: COUNTER, b: COUNTER, kept: COUNTER, tags: SET, best: COUNTER })
+  const before = record({
+    gone: COUNTER,
+    a: COUNTER,
+    b: COUNTER,
+    kept: COUNTER,
+    tags: SET,
+    best: COUNTER
+  })
   const best: Declaration = { type: 'max', initial: 0 }
   const after = record({
     top: best,
@@ -155,7 +190,9 @@ test('an upgrade keeps the history of the fields that keep their type, also unde
   )
   const side = (database: number, count: number, tag: number) => {
     const counts = { a: count, b: 10 * count, kept: count, best: count }
-    const version = written(before, first, database, (state) => Object.assign(state, counts).tags.delete(tag))
+    const version = written(before, first, database, (state) =>
+      Object.assign(state, counts).tags.delete(tag)
+    )
     return upgraded(after, version, {
       top: count,
       x: 10 * count,
@@ -172,7 +209,10 @@ test('an upgrade keeps the history of the fields that keep their type, also unde
 
 test('what an upgrade changes in an entry goes with that entry, and loses to an assignment', () => {
   const before = record({ x: map(record({ name: LATEST, points: COUNTER })), y: map(COUNTER) })
-  const after = record({ x: map(record({ name: LATEST, points: COUNTER, tags: SET })), y: map(COUNTER) })
+  const after = record({
+    x: map(record({ name: LATEST, points: COUNTER, tags: SET })),
+    y: map(COUNTER)
+  })
   const entry = (name: number, points: number) => ({ name, points, tags: new Set(['new']) })
   const first = written(before, created(before, START), 1, ({ x, y }) => {
     x.set('a', { name: 1, points: 1 }).set('b', { name: 1, points: 1 })
@@ -201,14 +241,19 @@ test('an upgrade may change the type of the entries, and drop a field that was n
   const before = record({ x: map(COUNTER), stats: record({ hits: COUNTER }) })
   const after = record({ x: map({ type: 'max', initial: 0 }) })
   const first = written(before, created(before, START), 1, ({ x }) => x.set('a', 0))
-  assert.deepEqual(merged(after, upgraded(after, first, { x: mapOf({ a: 0 }) })), { x: mapOf({ a: 0 }) })
+  assert.deepEqual(merged(after, upgraded(after, first, { x: mapOf({ a: 0 }) })), {
+    x: mapOf({ a: 0 })
+  })
 })
 
 test('an upgrade may change an entry that 70 nodes have counted in', () => {
   const type = record({ x: map(COUNTER) })
   const count = (version: Version, database: number) =>
     written(type, version, database, ({ x }) => x.set('a', (x.get('a') ?? 0) + 1))
-  const first = Array.from({ length: 70 }, (_, database) => database).reduce(count, created(type, START))
+  const first = Array.from({ length: 70 }, (_, database) => database).reduce(
+    count,
+    created(type, START)
+  )
   const sides = [first, count(first, 0)].map((side, more) =>
     upgraded(type, side, { x: mapOf({ a: 170 + more }) })
   )
@@ -227,7 +272,12 @@ test('a write that changes nothing keeps the stored state, and one that only reo
   const type = record({ tags: SET, count: COUNTER })
   const { state } = adopted(type, { tags: new Set([1, 2]), count: 1 })
   const write = (...tags: number[]) =>
-    writtenState({ state, writtenAt: START }, encodeValue({ tags: new Set(tags), count: 1 }), [], START)
+    writtenState(
+      { state, writtenAt: START },
+      encodeValue({ tags: new Set(tags), count: 1 }),
+      [],
+      START
+    )
   assert.equal(write(1, 2), state)
   assert.deepEqual([...(plainOf(write(2, 1)) as { tags: Set<number> }).tags], [2, 1])
 })
@@ -238,12 +288,17 @@ test('an assignment that has lost returns if the winner is removed, even if it h
   const loser = written(type, first, 1, ({ x }) => x.set(1, { b: 2 }))
   const winner = written(type, first, 2, ({ x }) => x.set(1, { a: 3, b: 3 }))
   const removed = written(type, winner, 2, ({ x }) => x.clear())
-  assert.deepEqual(merged(type, merge(type, [loser, winner]), removed), { x: new Map([[1, { b: 2 }]]) })
+  assert.deepEqual(merged(type, merge(type, [loser, winner]), removed), {
+    x: new Map([[1, { b: 2 }]])
+  })
 })
 
 test('a property without a type can leave a large state, whatever its other values are', () => {
   const type = record({ count: COUNTER })
-  const kept = { list: [2n ** 70n, 0.1, 2 ** 40, new Date(0), new Uint8Array(70_000)], text: 'a'.repeat(300) }
+  const kept = {
+    list: [2n ** 70n, 0.1, 2 ** 40, new Date(0), new Uint8Array(70_000)],
+    text: 'a'.repeat(300)
+  }
   const first = adopted(type, { count: 0, gone: 1, ...kept })
   const without = written(type, first, 1, (state) => delete state.gone)
   const counted = written(type, first, 2, (state) => state.count++)

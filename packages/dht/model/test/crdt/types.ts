@@ -9,7 +9,10 @@ const MAX: Declaration = { type: 'max', initial: -9 }
 const MIN: Declaration = { type: 'min', initial: 9 }
 
 export const map = (of: Declaration): Declaration => ({ type: 'map', of })
-export const record = (fields: Record<string, Declaration>): RecordDeclaration => ({ type: 'record', fields })
+export const record = (fields: Record<string, Declaration>): RecordDeclaration => ({
+  type: 'record',
+  fields
+})
 
 export const TYPES: Record<string, RecordDeclaration> = {
   'a counter': record({ x: { type: 'counter', initial: 5 } }),
@@ -21,6 +24,8 @@ export const TYPES: Record<string, RecordDeclaration> = {
   'a map of sets': record({ x: map(SET) }),
   'a map of maps of counters': record({ x: map(map(COUNTER)) }),
   'a map of records': record({
-    x: map(record({ a: LATEST, b: COUNTER, c: SET, d: MAX, e: record({ f: LATEST, g: map(COUNTER) }) }))
+    x: map(
+      record({ a: LATEST, b: COUNTER, c: SET, d: MAX, e: record({ f: LATEST, g: map(COUNTER) }) })
+    )
   })
 }

@@ -15,8 +15,17 @@ function lineOf(database: number, from: number, to = from): Line {
 const stretches = ({ lines }: Writers) => lines.map(({ from, to }) => [from, to])
 
 test('the order of the lines does not depend on the order of a merge', () => {
-  const lines = [lineOf(4, 10), lineOf(3, 20), lineOf(5, 20), { ...lineOf(1, 20), first: 2 }, lineOf(2, 30)]
-  const [one, other] = [new Writers(lines.slice(0, 2).reverse()), new Writers(lines.slice(2).reverse())]
+  const lines = [
+    lineOf(4, 10),
+    lineOf(3, 20),
+    lineOf(5, 20),
+    { ...lineOf(1, 20), first: 2 },
+    lineOf(2, 30)
+  ]
+  const [one, other] = [
+    new Writers(lines.slice(0, 2).reverse()),
+    new Writers(lines.slice(2).reverse())
+  ]
   assert.deepEqual(Writers.union(one, other).lines, lines)
   assert.deepEqual(Writers.union(other, one).lines, lines)
 })
@@ -60,11 +69,16 @@ test('a line that began first and still continues holds the archive back', () =>
 
 test('a period is forgotten once 16 later ones exist and it has ended 37 days ago, or once 256 later ones exist', () => {
   const horizonAt = (periods: number, now: number) => {
-    const writers = new Writers(Array.from({ length: periods }, (_, index) => lineOf(index, 1 + index)))
+    const writers = new Writers(
+      Array.from({ length: periods }, (_, index) => lineOf(index, 1 + index))
+    )
     writers.addLast(actorOf(999), 1, now, true)
     return writers.horizon
   }
-  assert.deepEqual([horizonAt(15, 99 * DAY), horizonAt(16, 99 * DAY), horizonAt(20, 99 * DAY)], [0, 1, 5])
+  assert.deepEqual(
+    [horizonAt(15, 99 * DAY), horizonAt(16, 99 * DAY), horizonAt(20, 99 * DAY)],
+    [0, 1, 5]
+  )
   assert.deepEqual([horizonAt(16, 1 + 37 * DAY), horizonAt(16, 2 + 37 * DAY)], [0, 1])
   assert.deepEqual([horizonAt(255, DAY), horizonAt(256, DAY)], [0, 1])
 })
@@ -91,7 +105,10 @@ test("a write in the other side's archive of everybody counts as seen if any lin
 
 test('an archive reaches back to the first write that it has taken', () => {
   const everybody = { actor: '', first: 0, since: 0, from: 50, to: 50 }
-  const union = Writers.union(new Writers([everybody]), new Writers([lineOf(1, 20, 50), lineOf(2, 10, 60)]))
+  const union = Writers.union(
+    new Writers([everybody]),
+    new Writers([lineOf(1, 20, 50), lineOf(2, 10, 60)])
+  )
   assert.deepEqual(stretches(union), [
     [10, 60],
     [20, 50]

@@ -6,7 +6,12 @@ import { digestOfRequest } from '../../src/attempt.ts'
 import { sha256 } from '../../src/key.ts'
 import { HANDLERS } from '../../src/limits.ts'
 import type { Message } from '../../src/message.ts'
-import { exportedHandlers, fromLegacyCode, idOfCode, toLegacyHandlers } from '../../src/old-data/code.ts'
+import {
+  exportedHandlers,
+  fromLegacyCode,
+  idOfCode,
+  toLegacyHandlers
+} from '../../src/old-data/code.ts'
 import { toLegacyRecord } from '../../src/old-data/record.ts'
 import { mayHave } from '../../src/old-data/removed-filter.ts'
 import { fromLegacyTimers, toLegacyTimers } from '../../src/old-data/timers.ts'
@@ -46,7 +51,13 @@ const ATTEMPT = { id: `5e551015-${'1'.repeat(32)}-2-1`, scope: '', elapsedMs: 40
 const REQUEST = {
   type: 'request',
   id: 1,
-  request: { op: 'put', key: 'k', value: Uint8Array.of(1), over: 'set', conditions: { match: '*' } },
+  request: {
+    op: 'put',
+    key: 'k',
+    value: Uint8Array.of(1),
+    over: 'set',
+    conditions: { match: '*' }
+  },
   caller: { id: 'A', login: { user: 'ann' }, attempt: ATTEMPT }
 } as const satisfies Message
 
@@ -71,7 +82,10 @@ test('a request in the old form is read, as 0.9.0 sends it to a peer whose level
 })
 
 test('an operation that no release has is refused', () => {
-  assert.throws(() => decodeMessage(Buffer.from('010104016b000141', 'hex')), /4 is not an operation/)
+  assert.throws(
+    () => decodeMessage(Buffer.from('010104016b000141', 'hex')),
+    /4 is not an operation/
+  )
 })
 
 test('what groups store as hashes is the same as in 0.3.0', () => {
@@ -121,7 +135,10 @@ test('a retry survives however many timers there are, at most five minutes early
         assert.deepEqual([read.name, read.scheduled], [name, scheduled])
         assert.ok(read.due <= due && due - read.due <= (timers.length > 8 ? 300_000 : 0))
       }
-      assert.deepEqual([digestOf('k', old), contentDigest(old)], [digestOf('k', exact), contentDigest(exact)])
+      assert.deepEqual(
+        [digestOf('k', old), contentDigest(old)],
+        [digestOf('k', exact), contentDigest(exact)]
+      )
       assert.equal(hex(encodeRecord(toLegacyRecord(old))), hex(encodeRecord(toLegacyRecord(exact))))
     }),
     { seed: 3 }
@@ -161,8 +178,14 @@ test('the old form has every removed field, by its name or in the filter, and th
 })
 
 test('lists that make the same filter still have different ids', () => {
-  const fields = Array.from({ length: 200 }, (_, at) => ({ name: `aRemovedField${at}`, hadValue: true }))
+  const fields = Array.from({ length: 200 }, (_, at) => ({
+    name: `aRemovedField${at}`,
+    hadValue: true
+  }))
   const code = { ...CODE, removed: { fields } }
-  const other = { ...CODE, removed: { fields: fields.with(0, { name: '#aRemovedField0', hadValue: true }) } }
+  const other = {
+    ...CODE,
+    removed: { fields: fields.with(0, { name: '#aRemovedField0', hadValue: true }) }
+  }
   assert.notEqual(idOfCode(code), idOfCode(other))
 })

@@ -116,7 +116,8 @@ export class AccessControl {
     this.#host.use(async (stream, connection, next) => {
       if (!this.#mustWait(stream)) return next(stream, connection)
       const admitted = this.#pauseUntilAdmitted(stream, connection)
-      if (this.#carriesEarlyData(stream, connection)) admitted.catch((error: Error) => stream.abort(error))
+      if (this.#carriesEarlyData(stream, connection))
+        admitted.catch((error: Error) => stream.abort(error))
       else await admitted
       next(stream, connection)
     })
@@ -149,7 +150,9 @@ export class AccessControl {
   }
 
   #carriesEarlyData({ direction, protocol }: Stream, connection: Connection): boolean {
-    return this.allowsEarlyData(connection) && direction === 'outbound' && protocol === HALLEY_PROTOCOL
+    return (
+      this.allowsEarlyData(connection) && direction === 'outbound' && protocol === HALLEY_PROTOCOL
+    )
   }
 
   /** Resolves to whether the peer may use the protocols of the embedding program. */
@@ -203,7 +206,11 @@ export class AccessControl {
    * @param protocols those that the peer speaks
    * @param agent its agent string
    */
-  async admits(connection: Connection, protocols: readonly string[], agent: string): Promise<boolean> {
+  async admits(
+    connection: Connection,
+    protocols: readonly string[],
+    agent: string
+  ): Promise<boolean> {
     const peer = this.#peers.of(connection)
     const speaksHalley = protocols.includes(HALLEY_PROTOCOL)
     const outdated = speaksHalley ? this.#parts.options.whyOutdated?.(agent) : undefined

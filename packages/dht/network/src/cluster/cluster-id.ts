@@ -15,7 +15,13 @@ import { randomBytes } from 'node:crypto'
 import { steadyMs } from '@halley/clock'
 import { defined } from '@halley/model'
 import type { NodeId } from '../port.ts'
-import { type Greeting, hasOutdatedId, isSameCluster, NO_CLUSTER_ID, type StoredCluster } from './greeting.ts'
+import {
+  type Greeting,
+  hasOutdatedId,
+  isSameCluster,
+  NO_CLUSTER_ID,
+  type StoredCluster
+} from './greeting.ts'
 import type { AccessParts } from './parts.ts'
 import type { PeerState } from './peer-states.ts'
 
@@ -143,7 +149,9 @@ export class ClusterId {
     const others = earlier.filter((one) => one !== id && one !== NO_CLUSTER_ID)
     // A node that has waited for this maker to generate the id is a founder too.
     const hasWaitedForMaker =
-      this.state === 'waiting' && this.#candidate !== this.#parts.self && other.maker === this.#candidate
+      this.state === 'waiting' &&
+      this.#candidate !== this.#parts.self &&
+      other.maker === this.#candidate
     this.#isFounder = hasWaitedForMaker && other.isEmpty === true
     this.#replace({
       id,
@@ -176,7 +184,9 @@ export class ClusterId {
 
   /** Whether the peer has answered at a bootstrap address where this node has met its own cluster before. */
   isAtFormerAddress(peer: NodeId): boolean {
-    return this.#parts.trusted.bootstrapAddressesOf(peer).some((address) => this.#metAt.includes(address))
+    return this.#parts.trusted
+      .bootstrapAddressesOf(peer)
+      .some((address) => this.#metAt.includes(address))
   }
 
   /** Records that the cluster has data, so that this node can no longer be reclaimed. */

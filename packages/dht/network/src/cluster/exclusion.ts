@@ -12,7 +12,9 @@ import type { AccessParts } from './parts.ts'
 import type { PeerState } from './peer-states.ts'
 
 type Standing =
-  { readonly is: 'joining' } | { readonly is: 'refused'; readonly reason: string } | { readonly is: 'joined' }
+  | { readonly is: 'joining' }
+  | { readonly is: 'refused'; readonly reason: string }
+  | { readonly is: 'joined' }
 
 export class Exclusion {
   readonly #parts: AccessParts

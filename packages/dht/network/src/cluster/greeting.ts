@@ -158,7 +158,9 @@ function shouldAdoptId(own: Greeting, other: Greeting): boolean {
 }
 
 function isFreeFor(node: Greeting, peer: Greeting): boolean {
-  return node.isFree || (node.isReclaimable === true && node.isEmpty === true && peer.reclaims === true)
+  return (
+    node.isFree || (node.isReclaimable === true && node.isEmpty === true && peer.reclaims === true)
+  )
 }
 
 function lacksSecret(node: Greeting, other: Greeting): boolean {
@@ -252,7 +254,14 @@ export const CLUSTER_NAME_CHARACTERS = 100
 const MAX_FORMER = 16
 /** The optional fields of a greeting that are names, and those that are either true or absent. */
 const NAMES = ['id', 'name', 'founder', 'maker'] as const
-const FLAGS = ['isReclaimable', 'reclaims', 'isEmpty', 'isExposed', 'isLate', 'isEstablished'] as const
+const FLAGS = [
+  'isReclaimable',
+  'reclaims',
+  'isEmpty',
+  'isExposed',
+  'isLate',
+  'isEstablished'
+] as const
 
 /** Parses and validates a peer's greeting. @throws Error if it is invalid */
 export function readGreeting(text: string): Greeting {
@@ -266,7 +275,8 @@ export function readGreeting(text: string): Greeting {
     placement: readName(parsed.placement) ?? '',
     nonce: readName(parsed.nonce) ?? ''
   }
-  for (const field of NAMES) if (parsed[field] !== undefined) greeting[field] = readName(parsed[field])!
+  for (const field of NAMES)
+    if (parsed[field] !== undefined) greeting[field] = readName(parsed[field])!
   for (const field of FLAGS) if (parsed[field] === true) greeting[field] = true
   if (isQuorum(quorum)) greeting.quorum = quorum
   if (isQuorum(agreed)) greeting.agreed = agreed
@@ -290,5 +300,7 @@ export function isClusterName(text: string): boolean {
 
 function isQuorum(parsed: unknown): parsed is QuorumSettings {
   if (!Array.isArray(parsed) || parsed.length < 3 || parsed.length > 4) return false
-  return parsed.every((term, at) => (at === 3 ? term === 'strict' : Number.isSafeInteger(term) && term > 0))
+  return parsed.every((term, at) =>
+    at === 3 ? term === 'strict' : Number.isSafeInteger(term) && term > 0
+  )
 }

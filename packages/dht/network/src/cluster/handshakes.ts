@@ -120,7 +120,8 @@ export class Handshakes {
     const { connection, introduced } = peer
     const { dialTimeoutMs } = this.#parts.tuning
     peer.introduced = undefined
-    const stream = introduced?.stream ?? (await openStream(connection, HANDSHAKE_PROTOCOL, dialTimeoutMs))
+    const stream =
+      introduced?.stream ?? (await openStream(connection, HANDSHAKE_PROTOCOL, dialTimeoutMs))
     const exchange = introduced?.exchange ?? new Exchange(stream)
     await this.#run({ peer, side: INITIATOR, stream, exchange })
   }
@@ -218,7 +219,8 @@ export class Handshakes {
     peer.seesVisitor = isVisitorBy(own, other)
     const isVisitor = isVisitorBy(other, own)
     if (peer.isVisitor === isVisitor) return
-    for (const state of [peer, ...peers.ofPeer(peer.connection.remotePeer)]) state.isVisitor = isVisitor
+    for (const state of [peer, ...peers.ofPeer(peer.connection.remotePeer)])
+      state.isVisitor = isVisitor
     events.onRole(peer.connection)
   }
 
@@ -248,9 +250,18 @@ export class Handshakes {
 
   // ── refusals ──
 
-  #refuse({ peer, side }: Handshake, clash: GreetingMismatch, own: Greeting, other: Greeting): void {
+  #refuse(
+    { peer, side }: Handshake,
+    clash: GreetingMismatch,
+    own: Greeting,
+    other: Greeting
+  ): void {
     const { exclusion, mismatches } = this.#parts
-    const mismatch = mismatches.report(peer.id, clash, explainMismatch(clash, own, other, peer.description))
+    const mismatch = mismatches.report(
+      peer.id,
+      clash,
+      explainMismatch(clash, own, other, peer.description)
+    )
     const wantsToJoin = own.isFree || isSameCluster(own, other)
     if (wantsToJoin) exclusion.noteRefusal(peer, mismatch)
     // The initiator closes first, because it has received everything.

@@ -68,7 +68,9 @@ export class Introductions {
     if (connection.direction === 'inbound') {
       if (!this.#awaited.has(connection)) this.#awaited.set(connection, Promise.withResolvers())
       const { promise, resolve } = this.#awaited.get(connection)!
-      const cancel = afterAdaptiveTimeout(Math.min(WAIT_MS, this.#timeoutMs), () => resolve(undefined))
+      const cancel = afterAdaptiveTimeout(Math.min(WAIT_MS, this.#timeoutMs), () =>
+        resolve(undefined)
+      )
       return promise.finally(() => {
         cancel()
         this.#awaited.delete(connection)
@@ -106,7 +108,8 @@ export class Introductions {
         (one) => `${one.decapsulateCode(CODE_P2P)}`
       )
       const hasMore =
-        !protocols.every(isOwnProtocol) || this.#host.listenerCount('peer:identify') > this.#ownListeners
+        !protocols.every(isOwnProtocol) ||
+        this.#host.listenerCount('peer:identify') > this.#ownListeners
       const observed = connection.remoteAddr.toString()
       exchange.send({
         agent: this.#agent,
@@ -157,12 +160,25 @@ export class Introductions {
 
 /** @throws Error if it is invalid */
 export function readIntroduction(text: string) {
-  const { agent, protocols, hasMore, addresses, observed } = JSON.parse(text) as Record<string, unknown>
-  if (typeof agent !== 'string' || !isTexts(protocols) || !isTexts(addresses) || typeof observed !== 'string')
+  const { agent, protocols, hasMore, addresses, observed } = JSON.parse(text) as Record<
+    string,
+    unknown
+  >
+  if (
+    typeof agent !== 'string' ||
+    !isTexts(protocols) ||
+    !isTexts(addresses) ||
+    typeof observed !== 'string'
+  )
     throw new Error('the introduction is incomplete')
   const [observedAddr] = peerAddresses([observed])
   const listenAddrs = peerAddresses(withinLimit(addresses))
-  const told = { agentVersion: agent, protocols, listenAddrs, ...(observedAddr && { observedAddr }) }
+  const told = {
+    agentVersion: agent,
+    protocols,
+    listenAddrs,
+    ...(observedAddr && { observedAddr })
+  }
   return { told, hasMore: hasMore === true }
 }
 

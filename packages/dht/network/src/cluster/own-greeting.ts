@@ -72,6 +72,8 @@ export class OwnGreeting {
     this.#isExposed = true
     if (this.#parts.vote !== undefined) this.#parts.vote.isOpen = placement === 'xor'
     exposure.onExposed(peer.description)
-    this.#parts.repeatHandshakes(({ verdict, greeting }) => verdict !== 'refused' && greeting !== other)
+    this.#parts.repeatHandshakes(
+      ({ verdict, greeting }) => verdict !== 'refused' && greeting !== other
+    )
   }
 }

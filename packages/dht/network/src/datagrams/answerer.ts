@@ -55,7 +55,9 @@ export class Answerer {
     if (message === undefined || this.#answered.peek(nameOf(message))) return undefined
     for (const psk of psks) {
       if (!this.#admits(from, now)) break
-      const question = unlessThrown(() => readQuestion({ ...terms, psk }, this.#staticSecret, message))
+      const question = unlessThrown(() =>
+        readQuestion({ ...terms, psk }, this.#staticSecret, message)
+      )
       if (question === undefined) continue
       this.#answered.set(nameOf(message), true)
       const { piece, position } = decodeQuestion(question.payload)

@@ -8,7 +8,14 @@ import { isIPv6 } from 'node:net'
 import { steadyMs } from '@halley/clock'
 import type { Endpoint } from '../reach/messages.ts'
 import { type Terms, writeQuestion } from './noise.ts'
-import { encodeQuestion, MAX_PIECES, PACKET_BYTES, piecesOf, unlessThrown, withHeader } from './packets.ts'
+import {
+  encodeQuestion,
+  MAX_PIECES,
+  PACKET_BYTES,
+  piecesOf,
+  unlessThrown,
+  withHeader
+} from './packets.ts'
 
 /** How often a question is sent. The caller is told that the answer is overdue when it is sent for the last time. */
 const TRIES = 3
@@ -40,12 +47,23 @@ export class Asker {
   #pieces = 1
 
   /** Resolves to the answers that make up the node's report, or to undefined if they have not arrived. Never rejects. */
-  async ask({ self, to, terms, position, signal, onOverdue }: Exchange): Promise<Uint8Array[] | undefined> {
+  async ask({
+    self,
+    to,
+    terms,
+    position,
+    signal,
+    onOverdue
+  }: Exchange): Promise<Uint8Array[] | undefined> {
     const { promise, resolve } = Promise.withResolvers<Uint8Array[] | undefined>()
     const fail = (): void => resolve(undefined)
     const socket = createSocket(isIPv6(to.host) ? 'udp6' : 'udp4').on('error', fail)
     if (SOCKETS.hasSubscribers) SOCKETS.publish({ socket, self, port: to.port })
-    const open = new Set<{ piece: number; sentAt: number; readAnswer(packet: Uint8Array): Uint8Array }>()
+    const open = new Set<{
+      piece: number
+      sentAt: number
+      readAnswer(packet: Uint8Array): Uint8Array
+    }>()
     const answers: Uint8Array[] = []
     let pieces = position === undefined ? 1 : this.#pieces
     let timer: NodeJS.Timeout | undefined
@@ -54,7 +72,9 @@ export class Asker {
     const missing = (): number[] => [...Array(pieces).keys()].filter((piece) => !answers[piece])
     const send = (piece: number): void => {
       const question =
-        position === undefined ? { piece: MAX_PIECES, position: new Uint8Array() } : { piece, position }
+        position === undefined
+          ? { piece: MAX_PIECES, position: new Uint8Array() }
+          : { piece, position }
       const written = unlessThrown(() => writeQuestion(terms, encodeQuestion(question)))
       if (written === undefined) return fail()
       open.add({ piece, sentAt: steadyMs(), readAnswer: written.readAnswer })
@@ -64,7 +84,11 @@ export class Asker {
     const attempt = (tries: number): void => {
       missing().forEach(send)
       if (tries < TRIES)
-        timer = setTimeout(attempt, position === undefined ? PAUSE_MS.test : this.#pauseMs, tries + 1)
+        timer = setTimeout(
+          attempt,
+          position === undefined ? PAUSE_MS.test : this.#pauseMs,
+          tries + 1
+        )
       else if (position !== undefined) this.#misses++
       if (tries === TRIES || this.#misses >= MISSES) onOverdue?.()
     }

@@ -67,7 +67,10 @@ export interface DatagramsInit {
   readonly privateKey: Uint8Array
   readonly cluster: ClusterOptions
   /** The cluster's id, and the keys of its secrets. */
-  readonly credentials: () => { readonly id: string | undefined; readonly keys: readonly Uint8Array[] }
+  readonly credentials: () => {
+    readonly id: string | undefined
+    readonly keys: readonly Uint8Array[]
+  }
   /** What the node says of itself. Undefined unless it is a home. */
   readonly asHome: () => Pick<Report, 'agent' | 'metAs'> | undefined
   readonly roster: Roster
@@ -111,7 +114,11 @@ export class Datagrams {
   get closedPort(): number | undefined {
     const { roster, host } = this.#init
     const { atMs, peersSince } = this.#lastQuestion
-    if (peersSince < CLOSED_AFTER.peers || steadyMs() - atMs < CLOSED_AFTER.ms || roster.size <= BUCKET_SIZE)
+    if (
+      peersSince < CLOSED_AFTER.peers ||
+      steadyMs() - atMs < CLOSED_AFTER.ms ||
+      roster.size <= BUCKET_SIZE
+    )
       return undefined
     return listenersIn(host.getMultiaddrs().map(String))[0]?.port
   }
@@ -129,7 +136,8 @@ export class Datagrams {
     if (this.#testedAt.has(connection)) return void this.#testedAt.set(connection, address)
     this.#testedAt.set(connection, address)
     if (roster.hasSelf && !this.#spares(address)) this.#lastQuestion.peersSince++
-    const isVouchedFor = named.udpAddressOf(connection.remotePeer) === address && !this.#unanswered.peek(id)
+    const isVouchedFor =
+      named.udpAddressOf(connection.remotePeer) === address && !this.#unanswered.peek(id)
     if (connection.direction === 'outbound' && isVouchedFor) presence.answersAt(id, address)
     else void this.#test(connection)
   }
@@ -143,10 +151,14 @@ export class Datagrams {
     const { host, presence, named, roster, cluster } = this.#init
     const known = roster.get(id)
     if (!known?.connected && !presence.maySight(id)) return undefined
-    const address = known?.udpAddress ?? (known?.connected ? undefined : named.udpAddressOf(parsedPeerId(id)))
+    const address =
+      known?.udpAddress ?? (known?.connected ? undefined : named.udpAddressOf(parsedPeerId(id)))
     if (address === undefined) return undefined
     this.#unanswered.set(id, true)
-    const answers = await this.#exchange(id, address, { ...request, position: targetOf(key).position })
+    const answers = await this.#exchange(id, address, {
+      ...request,
+      position: targetOf(key).position
+    })
     if (answers !== undefined) this.#unanswered.delete(id)
     else for (const connection of host.getConnections(parsedPeerId(id))) void this.#test(connection)
     const report = answers && unlessThrown(() => decodeAnswers(answers))
@@ -155,7 +167,8 @@ export class Datagrams {
       decodeResponse(report.nearest).flatMap((peer) => named.add(peer) ?? [])
     )
     const addresses = report.addresses.flatMap((bytes) => peerAddressText(bytes) ?? [])
-    if (nearest === undefined || !presence.sighted(id, address, { ...report, addresses })) return undefined
+    if (nearest === undefined || !presence.sighted(id, address, { ...report, addresses }))
+      return undefined
     return nearest.filter((other) => other !== roster.self && other !== id).slice(0, BUCKET_SIZE)
   }
 
@@ -168,14 +181,20 @@ export class Datagrams {
   get #terms(): ClusterTerms {
     const { name, secretOptional } = this.#init.cluster
     const { id, keys } = this.#init.credentials()
-    const derived = keys.map((key) => datagramKeys.getOrInsertComputed(key, () => datagramKeyOf(key)))
+    const derived = keys.map((key) =>
+      datagramKeys.getOrInsertComputed(key, () => datagramKeyOf(key))
+    )
     const psks = keys.length === 0 || secretOptional ? [...derived, NO_SECRET] : derived
     return { prologue: prologueOf(id, name), psks }
   }
 
   async #exchange(id: NodeId, address: string, request: Omit<Exchange, 'to' | 'terms'>) {
     const [staticKey, to] = [staticKeyOfNode(id), endpointOf(address)]
-    if (!staticKey || !isEndpoint(to) || MULTICAST.check(to.host, isIPv6(to.host) ? 'ipv6' : 'ipv4'))
+    if (
+      !staticKey ||
+      !isEndpoint(to) ||
+      MULTICAST.check(to.host, isIPv6(to.host) ? 'ipv6' : 'ipv4')
+    )
       return undefined
     const { prologue, psks } = this.#terms
     const { self } = this.#init.roster
@@ -195,7 +214,12 @@ export class Datagrams {
 
   async #test(connection: Connection, pauseMs = FIRST_RETEST_MS): Promise<void> {
     const [id, address] = [connection.remotePeer.toString(), this.#testedAt.get(connection)]
-    if (address === undefined || this.#spares(address) || this.#tests.has(connection) || this.#isStopped)
+    if (
+      address === undefined ||
+      this.#spares(address) ||
+      this.#tests.has(connection) ||
+      this.#isStopped
+    )
       return
     const test = new AbortController()
     const late = setTimeout(() => test.abort(), TEST_MS)
@@ -205,7 +229,10 @@ export class Datagrams {
     this.#tests.delete(connection)
     this.#init.presence.answersAt(id, answers && address)
     if (answers === undefined && isLoopbackIp(ipOf(address)) && pauseMs < RETEST_MS)
-      setTimeout(() => connection.status === 'open' && this.#test(connection, 4 * pauseMs), pauseMs).unref()
+      setTimeout(
+        () => connection.status === 'open' && this.#test(connection, 4 * pauseMs),
+        pauseMs
+      ).unref()
   }
 
   #retest(): void {
@@ -238,7 +265,10 @@ export class Datagrams {
   #ownAddresses(): Report['addresses'] {
     if (this.#own === undefined || steadyMs() - this.#own.atMs >= OWN_ADDRESSES_MS) {
       const all = withinLimit(this.#init.host.getMultiaddrs())
-      this.#own = { atMs: steadyMs(), addresses: all.map((one) => one.decapsulateCode(CODE_P2P).bytes) }
+      this.#own = {
+        atMs: steadyMs(),
+        addresses: all.map((one) => one.decapsulateCode(CODE_P2P).bytes)
+      }
     }
     return this.#own.addresses
   }

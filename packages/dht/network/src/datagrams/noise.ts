@@ -5,7 +5,13 @@
 //     ◄───── e, ee ──       only that node can have written the answer
 //
 // The asker stays anonymous. A node's static key is the Ed25519 key of its id, converted to X25519, so a peer id is all that an asker needs.
-import { createHmac, createPrivateKey, generateKeyPairSync, hash, type KeyObject } from 'node:crypto'
+import {
+  createHmac,
+  createPrivateKey,
+  generateKeyPairSync,
+  hash,
+  type KeyObject
+} from 'node:crypto'
 import { invert, mod } from '@noble/curves/abstract/modular.js'
 import { bytesToNumberLE, numberToBytesLE } from '@noble/curves/utils.js'
 import { channelCrypto, jwkOf, sharedSecret } from '../libp2p/ciphers.ts'
@@ -36,7 +42,10 @@ export function staticKeyOf(publicKey: Uint8Array): Uint8Array {
 /** Converts a private Ed25519 key, which is its seed and then its public key. */
 export function staticSecretOf(privateKey: Uint8Array): KeyObject {
   const scalar = hash('sha512', privateKey.subarray(0, KEY_BYTES), 'buffer').subarray(0, KEY_BYTES)
-  const key = { ...jwkOf(staticKeyOf(privateKey.subarray(KEY_BYTES))), d: scalar.toString('base64url') }
+  const key = {
+    ...jwkOf(staticKeyOf(privateKey.subarray(KEY_BYTES))),
+    d: scalar.toString('base64url')
+  }
   return createPrivateKey({ key, format: 'jwk' })
 }
 
@@ -70,7 +79,11 @@ function write(before: State, remoteKey: Uint8Array, payload: Uint8Array) {
   const { publicKey, ephemeral } = generateKeys()
   const { ck, h, key } = mixKeys(before, publicKey, sharedSecret(ephemeral, remoteKey))
   const sealed = channelCrypto.chaCha20Poly1305Encrypt(payload, NONCE, h, key).subarray()
-  return { message: Buffer.concat([publicKey, sealed]), state: { ck, h: mixHash(h, sealed) }, ephemeral }
+  return {
+    message: Buffer.concat([publicKey, sealed]),
+    state: { ck, h: mixHash(h, sealed) },
+    ephemeral
+  }
 }
 
 function read(before: State, secret: KeyObject, message: Uint8Array) {

@@ -62,7 +62,10 @@ export function withHeader(terms: Omit<Terms, 'psk'>, message: Uint8Array): Buff
 }
 
 /** Undefined if the packet is no question for this node. */
-export function withoutHeader(terms: Omit<Terms, 'psk'>, packet: Uint8Array): Uint8Array | undefined {
+export function withoutHeader(
+  terms: Omit<Terms, 'psk'>,
+  packet: Uint8Array
+): Uint8Array | undefined {
   if (packet.length !== PACKET_BYTES || packet[0] !== VERSION) return undefined
   const message = packet.subarray(HEADER_BYTES)
   return headerOf(terms, message).equals(packet.subarray(0, HEADER_BYTES)) ? message : undefined
@@ -108,14 +111,17 @@ export function piecesOf([pieces = 0]: Uint8Array): number {
  * @throws Error if the report is invalid
  */
 export function decodeAnswers(answers: readonly Uint8Array[]): Report | undefined {
-  if (new Set(answers.map((answer) => answer.subarray(0, PIECE_AT).join())).size !== 1) return undefined
+  if (new Set(answers.map((answer) => answer.subarray(0, PIECE_AT).join())).size !== 1)
+    return undefined
   const whole = Buffer.concat(answers.map((answer) => answer.subarray(PIECE_AT)))
   const reader = new Reader(inflateRawSync(whole, { ...SMALL, maxOutputLength: REPORT_BYTES }))
   // Further bytes are left to later releases.
   return {
     metAs: STATES[reader.varint('state', 0, STATES.length - 1)],
     agent: reader.text('agent', AGENT_BYTES),
-    addresses: reader.list('addresses', PEER_ADDRESSES, (from) => from.bytes('address', REPORT_BYTES)),
+    addresses: reader.list('addresses', PEER_ADDRESSES, (from) =>
+      from.bytes('address', REPORT_BYTES)
+    ),
     nearest: reader.view('nearest', REPORT_BYTES)
   }
 }

@@ -32,7 +32,9 @@ export const READS_BEFORE_INVITATION = 16
 
 const NO_BYTES = new Uint8Array(0)
 
-export function hasSideChannel(connection: MessageStream): connection is MessageStream & SideChannel {
+export function hasSideChannel(
+  connection: MessageStream
+): connection is MessageStream & SideChannel {
   return 'sendSideMessage' in connection
 }
 
@@ -104,7 +106,8 @@ export class Bypass {
   countRead(): void {
     const { isAllowed, channel } = this.#connection
     this.#reads++
-    if (this.#hasInvited || this.#reads < READS_BEFORE_INVITATION || !isAllowed || !channel.isClear) return
+    if (this.#hasInvited || this.#reads < READS_BEFORE_INVITATION || !isAllowed || !channel.isClear)
+      return
     this.#hasInvited = true
     channel.sendSideMessage(this.#head, NO_BYTES)
   }

@@ -55,7 +55,8 @@ const SILENT_MS = 10_000
 export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean): Channels {
   /** The peers that were dialled only for a channel, each with the timer that ends its connections. */
   const dialled = new Map<string, NodeJS.Timeout>()
-  const direct = (peer: PeerId): Connection | undefined => host.getConnections(peer).find(isOpenAndDirect)
+  const direct = (peer: PeerId): Connection | undefined =>
+    host.getConnections(peer).find(isOpenAndDirect)
 
   function closeLater(peer: PeerId, isRepeat = false): void {
     clearTimeout(dialled.get(`${peer}`))
@@ -119,7 +120,11 @@ export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean):
         dialled.get(`${detail.remotePeer}`)?.refresh()
         onChange()
       })
-      await host.handle(SWARM_PROTOCOL, (...from) => onChannel(watchedChannel(...from)), streamLimit(STREAMS))
+      await host.handle(
+        SWARM_PROTOCOL,
+        (...from) => onChannel(watchedChannel(...from)),
+        streamLimit(STREAMS)
+      )
     },
     async open(id, addresses, signal) {
       const peer = parsedPeerId(id)
@@ -133,7 +138,10 @@ export function libp2pChannels(host: Libp2p, isHome: (peer: string) => boolean):
   }
 }
 
-export function channelOf(stream: Stream, route: Pick<Channel, 'peer' | 'isDirect' | 'isSilent'>): Channel {
+export function channelOf(
+  stream: Stream,
+  route: Pick<Channel, 'peer' | 'isDirect' | 'isSilent'>
+): Channel {
   const abort = (): void => stream.abort(new Error('the channel is given up'))
   const readAll = async (onBytes: (bytes: Uint8Array) => void): Promise<void> => {
     await acceptance(stream)

@@ -30,7 +30,10 @@ interface PauseChecks {
   check(connection: Connection, ms: number, onVerdict: (isPaused: boolean) => void): () => void
 }
 
-export async function closeInOrder(host: Pick<Libp2p, 'getConnections'>, pauses: PauseChecks): Promise<void> {
+export async function closeInOrder(
+  host: Pick<Libp2p, 'getConnections'>,
+  pauses: PauseChecks
+): Promise<void> {
   // A stalled connection has used up the usual patience. A delivery fails if the peer is gone, whose streams then end with an error.
   await Promise.allSettled(
     host
@@ -50,10 +53,16 @@ function isUsedByProgram(connection: Connection): boolean {
 }
 
 async function deliverInTime(connection: Connection, pauses: PauseChecks): Promise<void> {
-  const late = setTimeout(() => hangUp(connection, 'the node stops before all bytes are read'), DELIVERY_MS)
+  const late = setTimeout(
+    () => hangUp(connection, 'the node stops before all bytes are read'),
+    DELIVERY_MS
+  )
   // On a slow line, a ping waits behind a download, or behind the rest of a stream that was cut off.
   const needless = Promise.withResolvers<void>()
-  const checks = setInterval(() => hasUnconfirmedWrites(connection) || needless.resolve(), PATIENCE_MS)
+  const checks = setInterval(
+    () => hasUnconfirmedWrites(connection) || needless.resolve(),
+    PATIENCE_MS
+  )
   const cancelCheck = mayLeaveToMachine(connection)
     ? pauses.check(connection, PATIENCE_MS, (isPaused) => isPaused && needless.resolve())
     : undefined
@@ -69,9 +78,11 @@ async function deliverInTime(connection: Connection, pauses: PauseChecks): Promi
  * So they have to be few, and no stream may be open on which it could report its progress.
  */
 function mayLeaveToMachine(connection: Connection): boolean {
-  const isDone = (stream: Stream): boolean => stream.writeStatus !== 'writable' && !isCongested(stream)
+  const isDone = (stream: Stream): boolean =>
+    stream.writeStatus !== 'writable' && !isCongested(stream)
   return (
-    connection.streams.filter(isProgramStream).every(isDone) && unconfirmedBytes(connection) <= ONE_READ_BYTES
+    connection.streams.filter(isProgramStream).every(isDone) &&
+    unconfirmedBytes(connection) <= ONE_READ_BYTES
   )
 }
 
@@ -98,10 +109,14 @@ async function deliver(connection: Connection): Promise<void> {
 }
 
 /** A writer that is not done fills its stream again within a round trip. Its reader must not take that stream for complete. */
-async function cutOffWriters(streams: readonly Stream[], roundTrip: () => Promise<void>): Promise<void> {
+async function cutOffWriters(
+  streams: readonly Stream[],
+  roundTrip: () => Promise<void>
+): Promise<void> {
   const written = new Set<Stream>()
   for (const stream of streams) stream.addEventListener('idle', () => written.add(stream))
-  const isWriting = (stream: Stream): boolean => written.has(stream) && stream.writeStatus === 'writable'
+  const isWriting = (stream: Stream): boolean =>
+    written.has(stream) && stream.writeStatus === 'writable'
   // On a slow line, the round trip lasts as long as a whole window.
   const checks = setInterval(() => streams.filter(isWriting).forEach(cutOff), CHECK_MS)
   await roundTrip().finally(() => clearInterval(checks))
@@ -115,7 +130,8 @@ function isCongested({ writeBufferLength, writableNeedsDrain }: Stream): boolean
 /** Resolves when the stream's buffer has been empty, or has not shrunk for PATIENCE_MS. */
 async function untilSent(stream: Stream, roundTrip: () => Promise<void>): Promise<void> {
   const ended = new Promise<boolean>((resolve) => {
-    for (const event of ['idle', 'close'] as const) stream.addEventListener(event, () => resolve(true))
+    for (const event of ['idle', 'close'] as const)
+      stream.addEventListener(event, () => resolve(true))
   })
   let stuckMs = 0
   while (stream.writeBufferLength > 0 && stuckMs < PATIENCE_MS) {
@@ -131,7 +147,9 @@ async function untilSent(stream: Stream, roundTrip: () => Promise<void>): Promis
 }
 
 function carriesRelayed({ streams }: Connection): boolean {
-  return streams.some(({ protocol }) => protocol === RELAY_PROTOCOL || protocol === RELAYED_PROTOCOL)
+  return streams.some(
+    ({ protocol }) => protocol === RELAY_PROTOCOL || protocol === RELAYED_PROTOCOL
+  )
 }
 
 /**

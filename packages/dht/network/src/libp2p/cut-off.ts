@@ -49,7 +49,8 @@ export function cutOff(stream: Stream): void {
 
 /** To be called before a connection is aborted. A `close()` that waits for room would otherwise never settle. */
 export function resetClosing(streams: readonly Stream[]): void {
-  for (const stream of resettable(streams)) if (stream.writeStatus === 'closing') stream.onRemoteReset()
+  for (const stream of resettable(streams))
+    if (stream.writeStatus === 'closing') stream.onRemoteReset()
 }
 
 function resettable(streams: readonly Stream[]): AbstractStream[] {

@@ -35,14 +35,22 @@ export function openStream(connection: Connection, protocol: string, ms: number)
 }
 
 /** Opens a stream without waiting for the peer to accept it, which saves a round trip. Its reader has to wait instead (optimistic.ts). */
-export function proposeStream(connection: Connection, protocol: string, ms: number): Promise<Stream> {
+export function proposeStream(
+  connection: Connection,
+  protocol: string,
+  ms: number
+): Promise<Stream> {
   return withAdaptiveTimeout(ms, (signal) =>
     connection.newStream(protocol, { signal, negotiateFully: false })
   )
 }
 
 /** Asks the peer whether it has a handler for the protocol. Rejects if it has not answered within `ms`. */
-export async function speaks(connection: Connection, protocol: string, ms: number): Promise<boolean> {
+export async function speaks(
+  connection: Connection,
+  protocol: string,
+  ms: number
+): Promise<boolean> {
   try {
     const stream = await openStream(connection, protocol, ms)
     stream.abort(new Error('the stream was only a question'))

@@ -74,7 +74,9 @@ export async function checkAlive(
 ): Promise<boolean> {
   // The ping of a stalled connection has to stay pending, because yamux takes the answer to an abandoned one for a fault.
   const stalling: SilenceTimer = (_, ms, giveUp) =>
-    timer(connection, ms, () => (stall(connection) ? connection.addEventListener('close', giveUp) : giveUp()))
+    timer(connection, ms, () =>
+      stall(connection) ? connection.addEventListener('close', giveUp) : giveUp()
+    )
   try {
     await ping(connection, timeoutMs, onBytes, isFinal ? timer : stalling)
     return true
@@ -109,7 +111,8 @@ export async function ping(
 ): Promise<void> {
   const muxer = byTimeline.get(connection.timeline)?.muxer
   const silent = new AbortController()
-  const wait = () => timer(connection, timeoutMs, () => silent.abort(new Error('the connection is silent')))
+  const wait = () =>
+    timer(connection, timeoutMs, () => silent.abort(new Error('the connection is silent')))
   let cancel = wait()
   const heard = (): void => {
     cancel()
@@ -135,7 +138,10 @@ export async function confirmWrites(connection: Connection): Promise<void> {
 }
 
 /** Calls the listener whenever anything arrives on the connection. Returns a function that ends this. */
-export function onBytesOf(connection: Connection, listener: (event: StreamMessageEvent) => void): () => void {
+export function onBytesOf(
+  connection: Connection,
+  listener: (event: StreamMessageEvent) => void
+): () => void {
   const below = byTimeline.get(connection.timeline)?.below
   below?.addEventListener('message', listener)
   return () => below?.removeEventListener('message', listener)
@@ -144,7 +150,10 @@ export function onBytesOf(connection: Connection, listener: (event: StreamMessag
 /** A transport such as QUIC has a multiplexer of its own, without pings. Agreeing on the protocol of a stream takes a round trip, too. */
 async function openStream(connection: Connection, signal: AbortSignal): Promise<void> {
   try {
-    const stream = await connection.newStream(PING_PROTOCOL, { signal, runOnLimitedConnection: true })
+    const stream = await connection.newStream(PING_PROTOCOL, {
+      signal,
+      runOnLimitedConnection: true
+    })
     await stream.close({ signal })
   } catch (error) {
     // libp2p counts the streams of a protocol only after the peer has answered.

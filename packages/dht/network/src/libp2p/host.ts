@@ -142,7 +142,8 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   })
   const discovery = []
   // With `timeout: 0` libp2p learns the addresses of the bootstrap nodes at once, and not after a second.
-  if (settings.bootstrap.length > 0) discovery.push(bootstrap({ list: [...settings.bootstrap], timeout: 0 }))
+  if (settings.bootstrap.length > 0)
+    discovery.push(bootstrap({ list: [...settings.bootstrap], timeout: 0 }))
   if (settings.mdns) discovery.push(await guardedMdns(settings.onLanPeer))
   const host = await createLibp2p({
     start: false,
@@ -174,7 +175,9 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       )
     ].map((one) => withDialTimeout(one, tuning.dialTimeoutMs)),
     connectionProtector: () => proposing(NOISE_PROTOCOL),
-    connectionEncrypters: [(all) => encrypter(withParts(all, { privateKey: signingOnce(all.privateKey) }))],
+    connectionEncrypters: [
+      (all) => encrypter(withParts(all, { privateKey: signingOnce(all.privateKey) }))
+    ],
     streamMuxers: [() => withOptimisticStreams(yamux())],
     peerDiscovery: discovery,
     connectionManager: {
@@ -237,11 +240,21 @@ export async function startHost(host: Host, listen: readonly string[]): Promise<
     const taken = /EADDRINUSE[^\n]*?(\S+:\d+)/.exec(message)?.[1]
     if (taken !== undefined) {
       const hint = 'stop the other process or choose another port (0 lets the system choose)'
-      throw new NetworkError('PORT_IN_USE', `${taken} is already in use: ${hint}`, { address: taken }, error)
+      throw new NetworkError(
+        'PORT_IN_USE',
+        `${taken} is already in use: ${hint}`,
+        { address: taken },
+        error
+      )
     }
     const refusal = /(?:Error|E[A-Z]+): ([^\n]+)/.exec(message)?.[1] ?? message
     const address = listen.join(', ')
-    throw new NetworkError('LISTEN_FAILED', `cannot listen on ${address}: ${refusal}`, { address }, error)
+    throw new NetworkError(
+      'LISTEN_FAILED',
+      `cannot listen on ${address}: ${refusal}`,
+      { address },
+      error
+    )
   }
 }
 

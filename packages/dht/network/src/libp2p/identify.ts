@@ -4,7 +4,13 @@
 // routing tables. It still answers, so that others can join through it.
 import { defined } from '@halley/model'
 import { type IdentifyInit, type IdentifyPushInit, identify, identifyPush } from '@libp2p/identify'
-import { type Connection, type IdentifyResult, serviceCapabilities, start, stop } from '@libp2p/interface'
+import {
+  type Connection,
+  type IdentifyResult,
+  serviceCapabilities,
+  start,
+  stop
+} from '@libp2p/interface'
 import { peerAddresses } from '../addresses.ts'
 import { KAD_PROTOCOL } from '../protocol.ts'
 import { withParts } from './components.ts'

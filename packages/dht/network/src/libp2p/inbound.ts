@@ -66,7 +66,9 @@ export class Inbound {
     libp2p.addEventListener('connection:open', ({ detail: connection }) => {
       if (connection.status !== 'open') return
       connection.addEventListener('close', this.#connections.take(holdersOf(connection)))
-      void access.decisionOn(connection).then((isAdmitted) => isAdmitted && this.#end(connection.timeline))
+      void access
+        .decisionOn(connection)
+        .then((isAdmitted) => isAdmitted && this.#end(connection.timeline))
     })
   }
 
@@ -77,7 +79,9 @@ export class Inbound {
       const oldest = all.find((pending) => pending.source === source) ?? (all[0] as Pending)
       oldest.socket.abort(new Error('too many pending connections'))
     }
-    const cancel = afterAdaptiveTimeout(PENDING_MS, () => socket.abort(new Error('not admitted in time')))
+    const cancel = afterAdaptiveTimeout(PENDING_MS, () =>
+      socket.abort(new Error('not admitted in time'))
+    )
     const onUpgraded = afterAdaptiveTimeout(this.#handshakeMs, () =>
       socket.abort(new Error('the handshake took too long'))
     )

@@ -36,7 +36,8 @@ export async function guardedMdns(
     service.start = () => {
       const started = start()
       // This cannot wait for the start, because the timer takes the function as soon as the socket listens.
-      if (service.mdns !== undefined) service.mdns.update = withLastAnswer(service.mdns.update, undefined)
+      if (service.mdns !== undefined)
+        service.mdns.update = withLastAnswer(service.mdns.update, undefined)
       return started
     }
     return discovery

@@ -20,7 +20,8 @@ export function findMovedPeers(
 ): void {
   /** Until when a peer is not looked up. The wall clock also counts the time for which the machine has slept. */
   const trustedUntil = new LruMap<string, number>(MAX_PEERS)
-  const trust = (peer: PeerId, ms: number): void => void trustedUntil.set(peer.toString(), wallMs() + ms)
+  const trust = (peer: PeerId, ms: number): void =>
+    void trustedUntil.set(peer.toString(), wallMs() + ms)
   host.addEventListener(
     'peer:update',
     ({ detail }) => gainsAddress(detail) && trust(detail.peer.id, TRUSTED_MS)
@@ -35,7 +36,9 @@ export function findMovedPeers(
     trust(peer, LOOKUP_MS)
     lookups++
     const signal = AbortSignal.any([AbortSignal.timeout(LOOKUP_MS), ...(caller ? [caller] : [])])
-    const [lookup] = await Promise.allSettled([host.peerRouting.findPeer(peer, { useCache: false, signal })])
+    const [lookup] = await Promise.allSettled([
+      host.peerRouting.findPeer(peer, { useCache: false, signal })
+    ])
     lookups--
     return lookup.status === 'fulfilled'
   }

@@ -1,6 +1,11 @@
 // The stream multiplexer: libp2p's yamux, with fewer writes, smaller frames, and signs of life during a transfer.
 import { steadyMs } from '@halley/clock'
-import type { AbortOptions, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface'
+import type {
+  AbortOptions,
+  MessageStream,
+  StreamMuxer,
+  StreamMuxerFactory
+} from '@libp2p/interface'
 import { type YamuxMuxerInit, yamux } from '@libp2p/yamux'
 import { Uint8ArrayList } from 'uint8arraylist'
 import { isOwnProtocol } from '../protocol.ts'
@@ -63,7 +68,9 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
       connection.send = withSmallFrames(withJoinedFrames(connection, () => created))
       // Listeners run in their order, so this one comes before that of yamux.
       connection.addEventListener('close', () => resetCutOff(created))
-      const created = (relayedConnections.has(connection) ? narrow : plain).createStreamMuxer(connection)
+      const created = (relayedConnections.has(connection) ? narrow : plain).createStreamMuxer(
+        connection
+      )
       resetUnsentAtPeersGoodbye(created)
       sendSignsOfLife(connection, created)
       const below = connection instanceof Layer ? connection.below : connection
@@ -81,7 +88,10 @@ export function muxer(init: YamuxMuxerInit): () => StreamMuxerFactory {
  * message opens a stream, or accepts it, instead of three or four. The data of an open stream never waits on its own.
  * Nor does the end of a program's stream: the program may exit right after `close()`, and the reader would take the stream for cut off.
  */
-function withJoinedFrames(connection: MessageStream, muxerOf: () => StreamMuxer): MessageStream['send'] {
+function withJoinedFrames(
+  connection: MessageStream,
+  muxerOf: () => StreamMuxer
+): MessageStream['send'] {
   const send = connection.send.bind(connection)
   let waiting: Uint8ArrayList | undefined
   const flush = (): boolean => {
@@ -109,7 +119,8 @@ function withJoinedFrames(connection: MessageStream, muxerOf: () => StreamMuxer)
       setImmediate(flushLater)
     }
     waiting.append(frame)
-    const isDue = isLast || waiting.byteLength >= JOINED_BYTES || endsProgramStream(frame, muxerOf())
+    const isDue =
+      isLast || waiting.byteLength >= JOINED_BYTES || endsProgramStream(frame, muxerOf())
     return isDue ? flush() : !connection.writableNeedsDrain
   }
 }
@@ -136,11 +147,17 @@ function withSmallFrames(send: MessageStream['send']): MessageStream['send'] {
 }
 
 function isWindowUpdate(frame: Uint8Array | Uint8ArrayList): boolean {
-  return frame.byteLength === UPDATE.bytes && Buffer.from(frame.subarray()).readUint32BE() === UPDATE.start
+  return (
+    frame.byteLength === UPDATE.bytes &&
+    Buffer.from(frame.subarray()).readUint32BE() === UPDATE.start
+  )
 }
 
 /** False while the connection is closing, because its last frame then takes all others along. */
-function endsProgramStream(frame: Uint8Array | Uint8ArrayList, { status, streams }: StreamMuxer): boolean {
+function endsProgramStream(
+  frame: Uint8Array | Uint8ArrayList,
+  { status, streams }: StreamMuxer
+): boolean {
   if (frame.byteLength !== UPDATE.bytes || status !== 'open') return false
   const header = Buffer.from(frame.subarray())
   if ((header[3]! & FIN) === 0) return false
@@ -158,7 +175,11 @@ function sendSignsOfLife(connection: MessageStream, muxer: StreamMuxer): void {
   connection.addEventListener('message', ({ data }) => {
     unanswered += data.byteLength
     const [stream] = muxer.streams
-    if (unanswered < SIGN_OF_LIFE.bytes || stream === undefined || steadyMs() - answeredAt < SIGN_OF_LIFE.ms)
+    if (
+      unanswered < SIGN_OF_LIFE.bytes ||
+      stream === undefined ||
+      steadyMs() - answeredAt < SIGN_OF_LIFE.ms
+    )
       return
     answeredAt = steadyMs()
     unanswered = 0

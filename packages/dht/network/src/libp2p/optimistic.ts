@@ -30,7 +30,10 @@ export function acceptance(stream: MessageStream): Promise<void> | undefined {
 
 /** Honours `negotiateFully: false` for Halley's protocols. The readers of other protocols would not wait for the `acceptance`. */
 export function withOptimisticStreams(factory: StreamMuxerFactory): StreamMuxerFactory {
-  return { ...factory, createStreamMuxer: (connection) => optimistic(factory.createStreamMuxer(connection)) }
+  return {
+    ...factory,
+    createStreamMuxer: (connection) => optimistic(factory.createStreamMuxer(connection))
+  }
 }
 
 function optimistic(muxer: StreamMuxer): StreamMuxer {
@@ -38,7 +41,10 @@ function optimistic(muxer: StreamMuxer): StreamMuxer {
   muxer.createStream = async (options: CreateStreamOptions & NewStreamOptions = {}) => {
     const stream = await create(options)
     const { protocol = '', negotiateFully } = options
-    if (negotiateFully !== false || !(HALLEY_PROTOCOLS.has(protocol) || protocol === SWARM_PROTOCOL))
+    if (
+      negotiateFully !== false ||
+      !(HALLEY_PROTOCOLS.has(protocol) || protocol === SWARM_PROTOCOL)
+    )
       return stream
     stream.protocol = protocol
     expectEcho(stream, protocol)

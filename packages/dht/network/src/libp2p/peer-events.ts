@@ -34,7 +34,9 @@ export function reportStalls(host: Libp2p): void {
 
   function reportReturn(peer: PeerId): void {
     const streams = host.getConnections(peer).flatMap((connection) => connection.streams)
-    outlived = streams.filter((stream) => stream.direction === 'outbound' && isProgramStream(stream))
+    outlived = streams.filter(
+      (stream) => stream.direction === 'outbound' && isProgramStream(stream)
+    )
     host.safeDispatchEvent('peer:connect', { detail: peer })
     outlived = []
   }
@@ -80,7 +82,8 @@ export function reportStalls(host: Libp2p): void {
   const dialProtocol = host.dialProtocol.bind(host)
   host.dialProtocol = (target, protocols, options) => {
     const replaced = outlived.filter(({ protocol }) => [protocols].flat().includes(protocol))
-    for (const stream of replaced) stream.abort(new Error('the program has opened the stream again'))
+    for (const stream of replaced)
+      stream.abort(new Error('the program has opened the stream again'))
     return dialProtocol(target, protocols, options)
   }
 }

@@ -39,7 +39,9 @@ export function adaptRegistrar(
         hooks.onFailure(failure('topology', protocol, connection, error))
       }
     }
-    const known = connectionManager.getConnections().filter((one) => protocolsOf.get(one)?.includes(protocol))
+    const known = connectionManager
+      .getConnections()
+      .filter((one) => protocolsOf.get(one)?.includes(protocol))
     const adapted: Topology = {
       ...topology,
       onConnect: (_peer, connection) => void notify(connection),
@@ -71,14 +73,27 @@ function isCutOff({ status }: Stream, connection: Connection, error: unknown): b
 }
 
 /** The checks that libp2p makes before it notifies a topology. */
-function passesFilter({ filter, notifyOnLimitedConnection }: Topology, connection: Connection): boolean {
+function passesFilter(
+  { filter, notifyOnLimitedConnection }: Topology,
+  connection: Connection
+): boolean {
   if (connection.limits !== undefined && notifyOnLimitedConnection !== true) return false
   if (filter?.has(connection.remotePeer) === true) return false
   filter?.add(connection.remotePeer)
   return true
 }
 
-function failure(part: string, protocol: string, { remotePeer }: Connection, error: unknown): NetworkError {
+function failure(
+  part: string,
+  protocol: string,
+  { remotePeer }: Connection,
+  error: unknown
+): NetworkError {
   const message = `the ${part} of ${protocol} failed: ${messageOf(error)}`
-  return new NetworkError('SERVICE_FAILED', message, { protocol, peer: remotePeer.toString() }, error)
+  return new NetworkError(
+    'SERVICE_FAILED',
+    message,
+    { protocol, peer: remotePeer.toString() },
+    error
+  )
 }

@@ -8,10 +8,13 @@ import type { Components } from './types.ts'
 
 export function replaceServiceStreams(host: Libp2p, registrar: Components['registrar']): void {
   function offerConnection({ protocol }: Stream, { remotePeer }: Connection): void {
-    const live = host.getConnections(remotePeer).find((one) => isLive(one) && one.limits === undefined)
+    const live = host
+      .getConnections(remotePeer)
+      .find((one) => isLive(one) && one.limits === undefined)
     if (live === undefined) return
     // registrar.ts checks the peer's admission, and reports a failure.
-    for (const topology of registrar.getTopologies(protocol)) void topology.onConnect?.(remotePeer, live)
+    for (const topology of registrar.getTopologies(protocol))
+      void topology.onConnect?.(remotePeer, live)
   }
 
   // The service may have passed over a newer connection, because it still had this stream.
@@ -20,7 +23,8 @@ export function replaceServiceStreams(host: Libp2p, registrar: Components['regis
     await setImmediate()
     if (isLive(connection)) return
     offerConnection(stream, connection)
-    if (isStalled(connection)) onStall(connection, (is) => is || offerConnection(stream, connection))
+    if (isStalled(connection))
+      onStall(connection, (is) => is || offerConnection(stream, connection))
   }
 
   host.use((stream, connection, next) => {

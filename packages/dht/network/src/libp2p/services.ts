@@ -17,7 +17,9 @@ export class ProgramServices {
   /** @throws NetworkError BAD_OPTION */
   constructor(given: ServiceFactories = {}) {
     if (typeof given !== 'object' || Array.isArray(given))
-      throw badOption('services takes an object with a name for each service, as in { pubsub: gossipsub() }')
+      throw badOption(
+        'services takes an object with a name for each service, as in { pubsub: gossipsub() }'
+      )
     this.#given = given
   }
 
@@ -29,7 +31,10 @@ export class ProgramServices {
     const factories = Object.entries(this.#given).map(([name, create]) => {
       if (Object.hasOwn(builtIn, name)) throw nameTaken(name)
       if (typeof create !== 'function') throw notAFactory(name)
-      return [name, (components: Parameters<typeof create>[0]) => this.#create(name, create, components)]
+      return [
+        name,
+        (components: Parameters<typeof create>[0]) => this.#create(name, create, components)
+      ]
     })
     return { ...builtIn, ...Object.fromEntries(factories) }
   }
@@ -46,7 +51,11 @@ export class ProgramServices {
     if (failures.length > 0) throw failures[0]
   }
 
-  #create<All extends Components>(name: string, create: (components: All) => unknown, components: All) {
+  #create<All extends Components>(
+    name: string,
+    create: (components: All) => unknown,
+    components: All
+  ) {
     if (hasComponent(components, name)) throw nameTaken(name)
     let service: unknown
     try {

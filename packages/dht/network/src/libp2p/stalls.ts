@@ -27,7 +27,9 @@ export function onStall(connection: Connection, listener: (isStalled: boolean) =
 export function setStalled(connection: Connection, isNowStalled: boolean): void {
   if (isNowStalled) {
     stalled.add(connection)
-    for (const stream of connection.streams.filter((one) => carriesMessages(one) || replaceable.has(one)))
+    for (const stream of connection.streams.filter(
+      (one) => carriesMessages(one) || replaceable.has(one)
+    ))
       stream.abort(new Error('the connection is silent'))
   } else stalled.delete(connection)
   for (const listener of listeners.get(connection) ?? []) listener(isNowStalled)
@@ -35,7 +37,9 @@ export function setStalled(connection: Connection, isNowStalled: boolean): void 
 
 /** Whether closing the connection may end a stream of a program, or lose its last bytes. */
 export function carriesProgram(connection: Connection): boolean {
-  const hasStream = connection.streams.some((stream) => isProgramStream(stream) || isRelaying(stream))
+  const hasStream = connection.streams.some(
+    (stream) => isProgramStream(stream) || isRelaying(stream)
+  )
   return hasStream || hasUnconfirmedWrites(connection)
 }
 
@@ -65,21 +69,29 @@ export function onDisconnect(
 }
 
 /** Lets a dial pass over stalled connections, which libp2p would reuse. */
-export function avoidingStalled(host: Pick<Libp2p, 'getConnections'>, open: Libp2p['dial']): Libp2p['dial'] {
+export function avoidingStalled(
+  host: Pick<Libp2p, 'getConnections'>,
+  open: Libp2p['dial']
+): Libp2p['dial'] {
   /** libp2p does not join forced dials. Several new connections would keep the peer from being told that the old ones are dead (reach/moves.ts). */
   const dials = new Map<string, Promise<Connection>>()
   return async (target, options = {}) => {
     const names = [target].flat().map(String)
     const isTarget = ({ remotePeer, remoteAddr }: Connection): boolean =>
-      names.some((name) => name.endsWith(`${remotePeer}`) || `${remoteAddr}` === `${name}/p2p/${remotePeer}`)
+      names.some(
+        (name) => name.endsWith(`${remotePeer}`) || `${remoteAddr}` === `${name}/p2p/${remotePeer}`
+      )
     const candidates = host.getConnections(isPeerId(target) ? target : undefined)
     const peer = candidates.find((one) => isStalled(one) && isTarget(one))?.remotePeer
     if (peer === undefined || options.force === true) return open(target, options)
     const live = host.getConnections(peer).filter(isLive)
     // As in libp2p, addresses are tried for a direct connection even if there is a relayed one.
-    const best = live.find(({ direct }) => direct) ?? live.find(({ limits }) => isPeerId(target) && !limits)
+    const best =
+      live.find(({ direct }) => direct) ?? live.find(({ limits }) => isPeerId(target) && !limits)
     if (best !== undefined) return best
-    const key = names.some((name) => name.includes('/p2p-circuit')) ? `${peer} by a relay` : `${peer}`
+    const key = names.some((name) => name.includes('/p2p-circuit'))
+      ? `${peer} by a relay`
+      : `${peer}`
     return dials.getOrInsertComputed(key, () =>
       open(target, { ...options, force: true }).finally(() => dials.delete(key))
     )

@@ -58,7 +58,8 @@ export function limitTransientPeers(host: Libp2p): (peer: PeerId) => void {
       write.peer.equals(peer.id)
     )
     const wasExpected = previous === undefined && expected.take(id) === true
-    const hasArrived = previous === undefined && (wasExpected || isUnverified || isConnected(peer.id))
+    const hasArrived =
+      previous === undefined && (wasExpected || isUnverified || isConnected(peer.id))
     const wasTransient = hasArrived || sizes.has(id)
     release(id)
     if (!wasTransient || isMarked(peer)) return
@@ -97,6 +98,13 @@ function isMarked({ tags, metadata }: Peer): boolean {
 }
 
 function sizeOf({ protocols, addresses, metadata, peerRecordEnvelope }: Peer): number {
-  const parts = [...protocols, ...metadata.values(), ...addresses.map(({ multiaddr }) => `${multiaddr}`)]
-  return parts.reduce((sum, { length }) => sum + length, ENTRY_BYTES + (peerRecordEnvelope?.length ?? 0))
+  const parts = [
+    ...protocols,
+    ...metadata.values(),
+    ...addresses.map(({ multiaddr }) => `${multiaddr}`)
+  ]
+  return parts.reduce(
+    (sum, { length }) => sum + length,
+    ENTRY_BYTES + (peerRecordEnvelope?.length ?? 0)
+  )
 }

@@ -45,7 +45,8 @@ export function withBuiltIn(
         dial: (address, options) => transport.dial(address, options),
         createListener: (options) => transport.createListener(options),
         dialFilter: (addresses) => (isReplaced ? [] : transport.dialFilter(addresses)),
-        listenFilter: (addresses) => (isReplaced ? [] : transport.listenFilter(addresses).filter(isLeft))
+        listenFilter: (addresses) =>
+          isReplaced ? [] : transport.listenFilter(addresses).filter(isLeft)
       }
     }
   return [...given.map(checked), ...builtIn.map(unlessGiven)]

@@ -36,7 +36,10 @@ function writesOf(connection: Connection): Writes {
 }
 
 /** @param ping never rejects */
-export function noteProgramStreams(host: Libp2p, ping: (connection: Connection) => Promise<unknown>): void {
+export function noteProgramStreams(
+  host: Libp2p,
+  ping: (connection: Connection) => Promise<unknown>
+): void {
   // The next heartbeat would be too late: if the peer vanished before it, a stop would wait for bytes that have long arrived.
   async function confirmClosed(connection: Connection): Promise<void> {
     const writes = writesOf(connection)
@@ -51,7 +54,8 @@ export function noteProgramStreams(host: Libp2p, ping: (connection: Connection) 
   }
 
   host.use((stream, connection, next) => {
-    if (isProgramStream(stream)) follow(stream, writesOf(connection), () => void confirmClosed(connection))
+    if (isProgramStream(stream))
+      follow(stream, writesOf(connection), () => void confirmClosed(connection))
     return next(stream, connection)
   })
 }
@@ -60,7 +64,10 @@ function follow(stream: Stream, writes: Writes, onClosed: () => void): void {
   const noteWrite = (): void => void writes.unconfirmed.set(stream, ++writes.made)
   stream.addEventListener('idle', noteWrite)
   stream.addEventListener('close', ({ error }) => error && writes.unconfirmed.delete(stream))
-  stream.addEventListener('remoteCloseWrite', () => stream.writeStatus === 'closed' && answered.add(stream))
+  stream.addEventListener(
+    'remoteCloseWrite',
+    () => stream.writeStatus === 'closed' && answered.add(stream)
+  )
 
   // A stream has no event for the end of its own direction.
   const close = stream.close.bind(stream)
@@ -83,19 +90,24 @@ export function hasUnconfirmedWrites(connection: Connection): boolean {
  */
 export function owesDelivery(connection: Connection): boolean {
   return withUnconfirmedWrites(connection).some((stream) => {
-    const awaitsAnswer = stream.remoteWriteStatus !== 'closed' && stream.listenerCount('message') > 0
+    const awaitsAnswer =
+      stream.remoteWriteStatus !== 'closed' && stream.listenerCount('message') > 0
     return stream.writeStatus !== 'writable' && !awaitsAnswer && !answered.has(stream)
   })
 }
 
 export function withUnconfirmedWrites(connection: Connection): Stream[] {
-  const waiting = connection.streams.filter((one) => isProgramStream(one) && one.writeBufferLength > 0)
+  const waiting = connection.streams.filter(
+    (one) => isProgramStream(one) && one.writeBufferLength > 0
+  )
   return [...waiting, ...writesOf(connection).unconfirmed.keys()]
 }
 
 /** How many bytes of all streams the peer may not have read. Infinite if the transport is not TCP. */
 export function unconfirmedBytes(connection: Connection): number {
-  return (socketBytesOf(connection) ?? Number.POSITIVE_INFINITY) - writesOf(connection).confirmedBytes
+  return (
+    (socketBytesOf(connection) ?? Number.POSITIVE_INFINITY) - writesOf(connection).confirmedBytes
+  )
 }
 
 function socketBytesOf({ timeline }: Connection): number | undefined {

@@ -30,7 +30,10 @@ export function openSocket(
     {
       ...OPTIONS,
       family,
-      ...(serverName !== undefined && { servername: serverName, headers: { host: `${serverName}:${port}` } })
+      ...(serverName !== undefined && {
+        servername: serverName,
+        headers: { host: `${serverName}:${port}` }
+      })
     }
   )
   const { promise, resolve, reject } = Promise.withResolvers<MultiaddrConnection>()
@@ -57,11 +60,19 @@ export class SocketServer {
   /** The sockets that are no WebSockets yet, oldest first, each with the timer that ends it. */
   readonly #opening = new Map<Socket, NodeJS.Timeout>()
 
-  constructor(tuning: NetworkTuning, logger: ComponentLogger, accept: (socket: MultiaddrConnection) => void) {
+  constructor(
+    tuning: NetworkTuning,
+    logger: ComponentLogger,
+    accept: (socket: MultiaddrConnection) => void
+  ) {
     this.#tuning = tuning
     const webSockets = new WebSocketServer({ ...OPTIONS, noServer: true, clientTracking: false })
     this.#server = createServer((_request, response) => {
-      response.writeHead(426, { upgrade: 'websocket', connection: 'close', 'content-type': 'text/plain' })
+      response.writeHead(426, {
+        upgrade: 'websocket',
+        connection: 'close',
+        'content-type': 'text/plain'
+      })
       response.end(
         'This port takes WebSocket connections of other nodes. Does the proxy forward "Upgrade"?\n'
       )
@@ -75,12 +86,17 @@ export class SocketServer {
       webSockets.handleUpgrade(request, socket, head, (webSocket) => {
         this.#endOpening(socket)
         // The zone of a link-local address, such as %eth0, is no part of an /ip6 component.
-        const remoteAddr = ipPortToMultiaddr(remoteAddress.replace(/%.*/, ''), remotePort).encapsulate('/ws')
+        const remoteAddr = ipPortToMultiaddr(
+          remoteAddress.replace(/%.*/, ''),
+          remotePort
+        ).encapsulate('/ws')
         accept(new SocketConnection(webSocket, socket, remoteAddr, 'inbound', logger))
       })
     })
     // An accept may fail, for example for lack of file descriptors. The server keeps listening.
-    this.#server.on('error', (error) => logger.forComponent('halley:websocket').error('failed - %e', error))
+    this.#server.on('error', (error) =>
+      logger.forComponent('halley:websocket').error('failed - %e', error)
+    )
   }
 
   get port(): number {

@@ -20,13 +20,16 @@ import { type WebSocketEndpoint, webSocketOf } from '../addresses.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { SocketServer } from './websocket-sockets.ts'
 
-export function webSockets(tuning: NetworkTuning): (components: { logger: ComponentLogger }) => Transport {
+export function webSockets(
+  tuning: NetworkTuning
+): (components: { logger: ComponentLogger }) => Transport {
   return ({ logger }) => ({
     [transportSymbol]: true,
     [Symbol.toStringTag]: 'halley-websocket',
     dialFilter: (addresses) => addresses.filter((address) => webSocketOf(address) !== undefined),
     // The node has no certificate. A proxy in front of it ends TLS.
-    listenFilter: (addresses) => addresses.filter((address) => webSocketOf(address)?.isSecure === false),
+    listenFilter: (addresses) =>
+      addresses.filter((address) => webSocketOf(address)?.isSecure === false),
     createListener: ({ upgrader }) => new WebSocketListener(upgrader, logger, tuning),
     async dial(address, options) {
       const { openSocket } = await import('./websocket-sockets.ts')

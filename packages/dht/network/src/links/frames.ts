@@ -65,7 +65,8 @@ export async function readFrames(
   const onMessage = ({ data }: StreamMessageEvent): void => void arrived.push(data)
   const decodeArrived = (): void => {
     for (const message of arrived.splice(0))
-      for (const chunk of message instanceof Uint8Array ? [message] : message) decoder.push(chunk, receiver)
+      for (const chunk of message instanceof Uint8Array ? [message] : message)
+        decoder.push(chunk, receiver)
   }
   const decodeBypassed = (): void => {
     try {
@@ -181,7 +182,9 @@ export class FrameDecoder {
     const needed = this.#bufferedBytes + bytes.length
     if (needed > this.#unfinished.length) {
       const spare = this.#spareForFrame
-      const size = spare ? this.#headerBytes + this.#maxFrameBytes : Math.min(GROWTH * needed, this.#wanted)
+      const size = spare
+        ? this.#headerBytes + this.#maxFrameBytes
+        : Math.min(GROWTH * needed, this.#wanted)
       const larger = spare?.pop() ?? Buffer.allocUnsafe(size)
       this.#unfinished.copy(larger, 0, 0, this.#bufferedBytes)
       this.#unfinished = larger
@@ -193,7 +196,8 @@ export class FrameDecoder {
   // How long the header at `at` and its frame are together.
   #frameLength(bytes: Uint8Array, at: number): number {
     let length = 0
-    for (let index = 0; index < this.#headerBytes; index++) length = length * 256 + bytes[at + index]!
+    for (let index = 0; index < this.#headerBytes; index++)
+      length = length * 256 + bytes[at + index]!
     if (length <= this.#maxFrameBytes) return this.#headerBytes + length
     throw new NetworkError(
       'FRAME_TOO_LARGE',

@@ -30,7 +30,11 @@ export type AskNearest = (
 ) => Promise<NodeId[] | undefined>
 
 /** @param usualMs the default timeout, for the dial and the response together */
-export function askOnOpenStreams(components: Components, named: NamedNodes, usualMs: number): AskNearest {
+export function askOnOpenStreams(
+  components: Components,
+  named: NamedNodes,
+  usualMs: number
+): AskNearest {
   const self = components.peerId.toString()
   const dial: Libp2p['dial'] = (...target) => components.connectionManager.openConnection(...target)
   const channels = new WeakMap<Connection, Channel>()
@@ -41,7 +45,8 @@ export function askOnOpenStreams(components: Components, named: NamedNodes, usua
     // kad-dht resets a stream that has been idle for ten seconds, perhaps while this request is on its way.
     const response = await used?.request(key, signal).catch(() => signal.throwIfAborted())
     if (response !== undefined) return response
-    if (channels.get(connection) === used) channels.set(connection, new Channel(connection, named, signal))
+    if (channels.get(connection) === used)
+      channels.set(connection, new Channel(connection, named, signal))
     return channels.get(connection)!.request(key, signal)
   }
 
@@ -54,7 +59,10 @@ export function askOnOpenStreams(components: Components, named: NamedNodes, usua
       const cancel = afterAdaptiveTimeout(timeoutMs, () => late.abort())
       for (const one of [signal, late.signal]) one.addEventListener('abort', giveUp)
       ask(peer, key, late.signal)
-        .then((ids) => resolve([...new Set(ids)].filter((id) => id !== self && id !== peer)), giveUp)
+        .then(
+          (ids) => resolve([...new Set(ids)].filter((id) => id !== self && id !== peer)),
+          giveUp
+        )
         .finally(() => {
           cancel()
           signal.removeEventListener('abort', giveUp)
@@ -87,7 +95,9 @@ class Channel {
         return this.#responses.read()
       })
       this.#lastResponse = response
-      return decodeResponse((await response).subarray()).flatMap((peer) => this.#named.add(peer) ?? [])
+      return decodeResponse((await response).subarray()).flatMap(
+        (peer) => this.#named.add(peer) ?? []
+      )
     } catch (error) {
       stream.abort(error as Error)
       throw error

@@ -50,7 +50,10 @@ export function routingTableOf(dht: KadDHT): RoutingTable {
 }
 
 /** The factory of the service. */
-export function overlayDht(tuning: NetworkTuning, directory: Directory): (components: Components) => KadDHT {
+export function overlayDht(
+  tuning: NetworkTuning,
+  directory: Directory
+): (components: Components) => KadDHT {
   const timeoutMs = peerTimeoutMs(tuning.lookupTimeoutMs)
   const create = kadDHT({
     protocol: KAD_PROTOCOL,
@@ -83,7 +86,9 @@ export function overlayDht(tuning: NetworkTuning, directory: Directory): (compon
         ping: { ping: async () => 0 }
       })
     )
-    const table: RoutingTable = new RoutingTable((dht as KadDHT & { routingTable: Buckets }).routingTable)
+    const table: RoutingTable = new RoutingTable(
+      (dht as KadDHT & { routingTable: Buckets }).routingTable
+    )
     parts.set(dht, { table, ask: askOnOpenStreams(components, directory.named, timeoutMs) })
     const hidden = { value: undefined }
     return Object.defineProperties(dht, {
@@ -100,7 +105,11 @@ export function overlayDht(tuning: NetworkTuning, directory: Directory): (compon
 }
 
 /** What kad-dht has in place of the peer store. Its tags are dropped, because a program's own kad-dht uses the same names. */
-function addressBook(table: () => RoutingTable, directory: Directory, store: PeerStore): Partial<PeerStore> {
+function addressBook(
+  table: () => RoutingTable,
+  directory: Directory,
+  store: PeerStore
+): Partial<PeerStore> {
   const blank = { addresses: [], protocols: [], metadata: new Map(), tags: new Map() }
   return {
     all: async () => [],
@@ -110,9 +119,15 @@ function addressBook(table: () => RoutingTable, directory: Directory, store: Pee
     async get(id) {
       const reported = directory.reportedBy(id.toString())
       const known =
-        reported.length > 0 ? reported : withinLimit(peerAddresses((await store.getInfo(id)).multiaddrs))
+        reported.length > 0
+          ? reported
+          : withinLimit(peerAddresses((await store.getInfo(id)).multiaddrs))
       if (known.length === 0) throw new NotFoundError()
-      return { ...blank, id, addresses: known.map((multiaddr) => ({ multiaddr, isCertified: false })) }
+      return {
+        ...blank,
+        id,
+        addresses: known.map((multiaddr) => ({ multiaddr, isCertified: false }))
+      }
     }
   }
 }

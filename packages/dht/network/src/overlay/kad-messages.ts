@@ -5,7 +5,14 @@
 import { violation } from '../faults.ts'
 import { BUCKET_SIZE } from '../protocol.ts'
 
-export const TYPES = { putValue: 0, getValue: 1, addProvider: 2, getProviders: 3, findNode: 4, ping: 5 }
+export const TYPES = {
+  putValue: 0,
+  getValue: 1,
+  addProvider: 2,
+  getProviders: 3,
+  findNode: 4,
+  ping: 5
+}
 
 const FIELDS = { type: 1, key: 2, nearer: 8, providers: 9, id: 1, address: 2 }
 const WIRE = { number: 0, bytes: 2 }
@@ -28,14 +35,21 @@ interface Field {
 }
 
 /** @param peers results of `encodePeer` */
-export function encodeMessage(type: number, key?: Uint8Array, peers: readonly Uint8Array[] = []): Buffer {
+export function encodeMessage(
+  type: number,
+  key?: Uint8Array,
+  peers: readonly Uint8Array[] = []
+): Buffer {
   const head = Uint8Array.of(FIELDS.type * 8 + WIRE.number, type)
   return Buffer.concat([head, ...(key === undefined ? [] : field(FIELDS.key, key)), ...peers])
 }
 
 /** The result has memory of its own, so that keeping it does not keep Node's buffer pool alive. */
 export function encodePeer(id: Uint8Array, addresses: readonly Uint8Array[]): Uint8Array {
-  const parts = [...field(FIELDS.id, id), ...addresses.flatMap((address) => field(FIELDS.address, address))]
+  const parts = [
+    ...field(FIELDS.id, id),
+    ...addresses.flatMap((address) => field(FIELDS.address, address))
+  ]
   return new Uint8Array(Buffer.concat(field(FIELDS.nearer, Buffer.concat(parts))))
 }
 
@@ -107,7 +121,8 @@ function fieldsOf(message: Buffer): Field[] {
 
 function bytesIn(fields: readonly Field[], wanted: number): Buffer[] {
   const found: Buffer[] = []
-  for (const { number, bytes } of fields) if (number === wanted && bytes !== undefined) found.push(bytes)
+  for (const { number, bytes } of fields)
+    if (number === wanted && bytes !== undefined) found.push(bytes)
   return found
 }
 

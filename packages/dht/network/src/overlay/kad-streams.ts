@@ -35,7 +35,10 @@ export function withCheckedRequests(answer: StreamHandler): StreamHandler {
  * is dropped, because the protocol has no response to it.
  */
 async function passRequests(from: Stream, to: Layer): Promise<void> {
-  const messages = lpStream(from, { maxDataLength: REQUEST_BYTES, maxBufferSize: 2 * REQUEST_BYTES })
+  const messages = lpStream(from, {
+    maxDataLength: REQUEST_BYTES,
+    maxBufferSize: 2 * REQUEST_BYTES
+  })
   for (;;) {
     const request = await messages.read().catch((error: Error) => {
       // An honest peer may try to put a larger record, so that is no fault either.
@@ -44,7 +47,8 @@ async function passRequests(from: Stream, to: Layer): Promise<void> {
     if (request === undefined) return from.close()
     const { type, key } = decodeRequest(request.subarray())
     if (type === TYPES.addProvider) continue
-    if (type === TYPES.putValue || type > TYPES.ping) throw new Error('this overlay answers only lookups')
+    if (type === TYPES.putValue || type > TYPES.ping)
+      throw new Error('this overlay answers only lookups')
     // kad-dht refuses a key that is no multihash, so it gets only those of SHA-256, which begin with 0x12. Either response has just the nearer peers.
     const served = type === TYPES.getProviders && key?.[0] !== 0x12 ? TYPES.findNode : type
     to.onData(new Uint8ArrayList(...withLength(encodeMessage(served, key))))
@@ -65,7 +69,9 @@ export function withCheckedResponse(stream: Stream, named: NamedNodes): Stream {
         withinLimit(peerAddresses(peer.addresses)).map(({ bytes }) => bytes)
       )
     })
-    checked.onData(new Uint8ArrayList(...withLength(encodeMessage(TYPES.findNode, undefined, peers))))
+    checked.onData(
+      new Uint8ArrayList(...withLength(encodeMessage(TYPES.findNode, undefined, peers)))
+    )
   }
   responsesOf(stream)
     .read()

@@ -37,9 +37,12 @@ export class NamedNodes {
     const key = latin1(peer.id)
     const named: Named = this.#nodes.get(key) ?? { id: peerIdOf(peer.id).toString(), addresses: [] }
     const added = withinLimit(peer.addresses.filter((bytes) => !isUdpAddress(bytes)))
-      .filter((bytes) => !named.addresses.includes(latin1(bytes)) && peerAddressText(bytes) !== undefined)
+      .filter(
+        (bytes) => !named.addresses.includes(latin1(bytes)) && peerAddressText(bytes) !== undefined
+      )
       .map(latin1)
-    if (added.length > 0) named.addresses = [...named.addresses, ...added].slice(-2 * PEER_ADDRESSES)
+    if (added.length > 0)
+      named.addresses = [...named.addresses, ...added].slice(-2 * PEER_ADDRESSES)
     if (named.addresses.length === 0) return undefined
     named.udpAddress = peer.addresses.findLast(isUdpAddress)?.toString('latin1') ?? named.udpAddress
     this.#nodes.set(key, named)

@@ -1,7 +1,13 @@
 // Drives the overlay of a real node. The decisions are those of the core (membership/src/overlay/overlay.ts); this file gives it kad-dht's
 // routing table, FIND_NODE requests, and timers.
 import { steadyMs } from '@halley/clock'
-import { BUCKET_SIZE, type ClosestOptions, Overlay as Core, PATHS, type Roster } from '@halley/membership'
+import {
+  BUCKET_SIZE,
+  type ClosestOptions,
+  Overlay as Core,
+  PATHS,
+  type Roster
+} from '@halley/membership'
 import type { Datagrams } from '../datagrams/datagrams.ts'
 import { parsedPeerId } from '../libp2p/dial.ts'
 import { afterAdaptiveTimeout } from '../libp2p/timeouts.ts'
@@ -119,7 +125,9 @@ export class Overlay {
     let dialled: Promise<void> | undefined
     const dial = () => (dialled ??= this.#askOnStream(id, key, signal, timeoutMs).then(resolve))
     const run = async (): Promise<void> => {
-      const named = mustConnect ? undefined : await datagrams?.ask(id, key, { signal, onOverdue: dial })
+      const named = mustConnect
+        ? undefined
+        : await datagrams?.ask(id, key, { signal, onOverdue: dial })
       if (named === undefined && !signal.aborted) return dial()
       resolve(named)
       await dialled
@@ -131,7 +139,12 @@ export class Overlay {
     return promise
   }
 
-  async #askOnStream(id: NodeId, key: Uint8Array, signal: AbortSignal, timeoutMs: number): Promise<Named> {
+  async #askOnStream(
+    id: NodeId,
+    key: Uint8Array,
+    signal: AbortSignal,
+    timeoutMs: number
+  ): Promise<Named> {
     const { ask, presence } = this.#init
     try {
       const [named] = await Promise.all([

@@ -26,7 +26,10 @@ export class RoutingTable {
   /** Limits the nodes of one address range. */
   bound: Pick<RangeBound, 'admit' | 'release'> | undefined
   readonly #buckets: Buckets
-  readonly #addresses = new Map<NodeId, { readonly addresses: readonly string[]; encoded: Uint8Array }>()
+  readonly #addresses = new Map<
+    NodeId,
+    { readonly addresses: readonly string[]; encoded: Uint8Array }
+  >()
   #lastChange: Promise<unknown> = Promise.resolve()
 
   constructor(buckets: Buckets) {

@@ -66,11 +66,16 @@ export class Directory {
       addresses: [...reported, ...earlier]
     })
     const others = new Set([...reported, ...kept].map(({ multiaddr }) => `${multiaddr}`))
-    const added = patched.addresses.map(({ multiaddr }) => `${multiaddr}`).filter((one) => !others.has(one))
+    const added = patched.addresses
+      .map(({ multiaddr }) => `${multiaddr}`)
+      .filter((one) => !others.has(one))
     if (added.length > 0) this.#added.set(id, added)
   }
 
   #saidByOthers(peer: PeerId): Multiaddr[] {
-    return [...peerAddresses(this.#learned.get(peer.toString()) ?? []), ...this.named.addressesOf(peer)]
+    return [
+      ...peerAddresses(this.#learned.get(peer.toString()) ?? []),
+      ...this.named.addressesOf(peer)
+    ]
   }
 }

@@ -35,9 +35,12 @@ export class Lan {
 
   hear(peer: PeerInfo): void {
     const [id, now] = [peer.id.toString(), this.#now()]
-    const multiaddrs = peer.multiaddrs.slice(0, ADDRESSES).map((one) => one.encapsulate(`/p2p/${id}`))
+    const multiaddrs = peer.multiaddrs
+      .slice(0, ADDRESSES)
+      .map((one) => one.encapsulate(`/p2p/${id}`))
     const before = this.#heard.get(id)
-    const isKnown = before && now - before.lastAt < FORGET_MS && `${before.multiaddrs}` === `${multiaddrs}`
+    const isKnown =
+      before && now - before.lastAt < FORGET_MS && `${before.multiaddrs}` === `${multiaddrs}`
     this.#heard.delete(id)
     this.#heard.set(id, { multiaddrs, firstAt: isKnown ? before.firstAt : now, lastAt: now })
     const [oldest = id] = this.#heard.keys()

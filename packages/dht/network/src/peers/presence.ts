@@ -128,7 +128,9 @@ export class Presence {
       else void this.#expectAdmitted(detail)
       if (detail.direction === 'outbound' && this.hasParted(id)) access.allowEarlyData(detail)
       parent.onConnection(id)
-      onStall(detail, (isStalled) => (isStalled ? this.#loseIfStalled(detail) : this.#recover(detail)))
+      onStall(detail, (isStalled) =>
+        isStalled ? this.#loseIfStalled(detail) : this.#recover(detail)
+      )
       void this.#greet(detail)
     })
     libp2p.addEventListener(
@@ -170,7 +172,11 @@ export class Presence {
 
   /** Whether the node is neither connected nor lost. A lost one has to be dialled, because a datagram does not show that it can serve. */
   maySight(id: NodeId): boolean {
-    return !this.#identified.has(id) && !this.#redialer.has(id) && (this.#roster.get(id)?.hasParted ?? true)
+    return (
+      !this.#identified.has(id) &&
+      !this.#redialer.has(id) &&
+      (this.#roster.get(id)?.hasParted ?? true)
+    )
   }
 
   /** A bootstrap node stays connected, because it is the way back after a partition. */
@@ -244,7 +250,8 @@ export class Presence {
   /** A home has answered a lookup at this UDP address. Returns whether it is in the roster. What a connection has shown takes precedence. */
   sighted(id: NodeId, udpAddress: string, { agent, addresses, metAs }: Sighting): boolean {
     const before = this.#roster.get(id)
-    if (this.#stopped || addresses.length === 0 || this.#access.isVisitor(parsedPeerId(id))) return false
+    if (this.#stopped || addresses.length === 0 || this.#access.isVisitor(parsedPeerId(id)))
+      return false
     if (!this.maySight(id)) return before?.connected === true
     const hasMoved = before?.addresses.join() !== addresses.join()
     const isNew = this.#roster.sighted(id, addresses, steadyMs(), sourceOf(udpAddress))
@@ -268,14 +275,17 @@ export class Presence {
     if (known === undefined || farEnd === undefined || this.#stopped) return
     known.udpAddress = udpAddress
     // If the table has no place for the node, its next answer offers it again.
-    this.#routingTable.add(parsedPeerId(id), known.addresses.concat(udpAddress ?? []), farEnd).catch(() => {})
+    this.#routingTable
+      .add(parsedPeerId(id), known.addresses.concat(udpAddress ?? []), farEnd)
+      .catch(() => {})
   }
 
   /** A peer could not be dialled. The roster decides whether it is forgotten; if so, it also leaves the routing table. */
   dialFailed(id: NodeId): void {
     if (this.#endParting(id))
       this.#redialer.redial(id, false, this.#tuning.redialFirstMs, this.#roster.get(id)?.source)
-    if (this.#roster.dialFailed(id, steadyMs())) void this.#routingTable.remove(peerIdFromString(id))
+    if (this.#roster.dialFailed(id, steadyMs()))
+      void this.#routingTable.remove(peerIdFromString(id))
   }
 
   /** The peer has become a visiting node, or has ceased to be one. */
@@ -315,7 +325,11 @@ export class Presence {
     noteFarEnd(connection, await ips, identified)
     const { protocols, agentVersion = '' } = identified
     const listenAddrs = withinLimit(identified.listenAddrs)
-    if (!(await this.#retry(connection, () => this.#access.admits(connection, protocols, agentVersion)))) {
+    if (
+      !(await this.#retry(connection, () =>
+        this.#access.admits(connection, protocols, agentVersion)
+      ))
+    ) {
       // Stop advertising a peer that now belongs to another cluster.
       await this.#routingTable.remove(remotePeer)
       return
@@ -326,7 +340,8 @@ export class Presence {
     if (needsIdentify) await identifying
     const isNode =
       protocols.includes(HALLEY_PROTOCOL) &&
-      (introduced !== undefined || (await this.#retry(connection, () => this.#requireProbe(connection))))
+      (introduced !== undefined ||
+        (await this.#retry(connection, () => this.#requireProbe(connection))))
     if (protocols.includes(KAD_PROTOCOL) && !protocols.includes(HALLEY_PROTOCOL))
       this.#plainRouters.add(connection)
     this.#onIdentified(connection, isNode === true ? agent : undefined)
@@ -345,7 +360,8 @@ export class Presence {
     } catch (error) {
       const mayBeNode = !isLimited && !isUnsupportedProtocol(error)
       if (mayBeNode && tries === 1) throw error
-      if (mayBeNode && (await speaks(connection, HANDSHAKE_PROTOCOL, this.#tuning.dialTimeoutMs))) throw error
+      if (mayBeNode && (await speaks(connection, HANDSHAKE_PROTOCOL, this.#tuning.dialTimeoutMs)))
+        throw error
     }
     return { peerId: connection.remotePeer, connection, protocols: [], listenAddrs: [] }
   }
@@ -353,7 +369,11 @@ export class Presence {
   /** Resolves if the peer takes part, and rejects if it has not shown that yet. */
   async #requireProbe(connection: Connection): Promise<true> {
     const id = connection.remotePeer.toString()
-    if (this.#roster.has(id) || this.#identified.get(id) !== undefined || (await this.#parent.probe(id)))
+    if (
+      this.#roster.has(id) ||
+      this.#identified.get(id) !== undefined ||
+      (await this.#parent.probe(id))
+    )
       return true
     // Until it answers it counts as a non-Halley peer, so that lookups do not wait for it.
     if (!this.#identified.has(id)) this.#onIdentified(connection, undefined)
@@ -399,7 +419,8 @@ export class Presence {
 
   /** A peer has pushed new addresses. It may have found its first relay, and can be dialled from now on. */
   #onNewAddresses({ connection, peerId, listenAddrs, protocols }: IdentifyResult): void {
-    if (listenAddrs.length > 0) this.#addresses.set(connection, withinLimit(listenAddrs).map(String))
+    if (listenAddrs.length > 0)
+      this.#addresses.set(connection, withinLimit(listenAddrs).map(String))
     const id = peerId.toString()
     if (protocols.includes(HALLEY_PROTOCOL))
       this.#parent.onAddresses(id, this.#addresses.get(connection) ?? [])
@@ -477,7 +498,12 @@ export class Presence {
     const peer = peerIdFromString(id)
     const source = this.#roster.get(id)?.source
     const isGone = (): boolean => this.#libp2p.getConnections(peer).every(isStalled)
-    this.#redialer.redial(id, false, this.#roster.self < id ? 0 : this.#tuning.redialFirstMs, source)
+    this.#redialer.redial(
+      id,
+      false,
+      this.#roster.self < id ? 0 : this.#tuning.redialFirstMs,
+      source
+    )
     await pause(REROUTE_MS, undefined, { ref: false })
     // On a busy machine that takes longer. This joins a dial that is in progress.
     const signal = AbortSignal.timeout(this.#tuning.dialTimeoutMs)
@@ -568,7 +594,10 @@ export class Presence {
       this.bootstrapDials.set(address, signal.aborted ? 'no answer' : messageOf(error))
       const failing = this.#unanswered.get(address)
       if (failing !== undefined && !signal.aborted) failing.reason = messageOf(error)
-      if (failing !== undefined && (signal.aborted || steadyMs() - failing.sinceMs >= dialTimeoutMs))
+      if (
+        failing !== undefined &&
+        (signal.aborted || steadyMs() - failing.sinceMs >= dialTimeoutMs)
+      )
         this.reportUnanswered([address])
       throw error
     } finally {

@@ -40,7 +40,11 @@ export class Redialer {
    * @param dial resolves when the target is connected, and rejects if it cannot be reached
    * @param isAlone whether no peer is connected
    */
-  constructor(timing: RedialTiming, dial: (target: string) => Promise<void>, isAlone: () => boolean) {
+  constructor(
+    timing: RedialTiming,
+    dial: (target: string) => Promise<void>,
+    isAlone: () => boolean
+  ) {
     this.#timing = timing
     this.#dial = dial
     this.#isAlone = isAlone
@@ -101,7 +105,11 @@ export class Redialer {
       // Whatever the reason is, the target is dialled again later.
       const now = steadyMs()
       target.dialling = false
-      const pauseMs = backoffMs(target.retries, this.#timing.redialFirstMs, this.#timing.redialMaxMs)
+      const pauseMs = backoffMs(
+        target.retries,
+        this.#timing.redialFirstMs,
+        this.#timing.redialMaxMs
+      )
       target.dueMs = now + pauseMs * (0.75 + Math.random() / 2)
       target.retries++
       const isOver = now - target.sinceMs >= this.#timing.abandonAfterMs
@@ -116,7 +124,8 @@ export class Redialer {
     clearTimeout(this.#timer)
     if (this.#stopped) return
     let dueMs = Number.POSITIVE_INFINITY
-    for (const target of this.#targets.values()) if (!target.dialling) dueMs = Math.min(dueMs, target.dueMs)
+    for (const target of this.#targets.values())
+      if (!target.dialling) dueMs = Math.min(dueMs, target.dueMs)
     if (dueMs === Number.POSITIVE_INFINITY) return
     this.#timer = setTimeout(() => this.#run(), Math.max(0, dueMs - steadyMs())).unref()
   }

@@ -82,22 +82,32 @@ export class Silence {
     const peer = connection.remotePeer.toString()
     const older = this.#connectionsTo(peer).filter((other) => other !== connection)
     const isOverdue =
-      (this.#ticks.get(peer) ?? 0) > TICKS.checkBegins || older.some((one) => this.#pauses?.has(one))
+      (this.#ticks.get(peer) ?? 0) > TICKS.checkBegins ||
+      older.some((one) => this.#pauses?.has(one))
     // If the peer has closed one, its machine answers with a reset.
     this.#check(peer, older, isOverdue ? REPLACED_MS : this.#timeoutMs)
     this.heard(peer)
   }
 
-  #check(peer: NodeId, connections: readonly Connection[], timeoutMs: number, timer?: SilenceTimer): void {
+  #check(
+    peer: NodeId,
+    connections: readonly Connection[],
+    timeoutMs: number,
+    timer?: SilenceTimer
+  ): void {
     const heard = (): void => this.heard(peer)
     for (const connection of connections)
-      void checkAlive(connection, timeoutMs, { timer, onBytes: heard }).then((isAlive) => isAlive && heard())
+      void checkAlive(connection, timeoutMs, { timer, onBytes: heard }).then(
+        (isAlive) => isAlive && heard()
+      )
   }
 
   /** A connection that is closing takes no pings, and may still have bytes to deliver. A stalled one has a ping in flight. */
   #connectionsTo(peer: NodeId): Connection[] {
     return this.#host
       .getConnections()
-      .filter((one) => one.status !== 'closing' && !isStalled(one) && one.remotePeer.toString() === peer)
+      .filter(
+        (one) => one.status !== 'closing' && !isStalled(one) && one.remotePeer.toString() === peer
+      )
   }
 }

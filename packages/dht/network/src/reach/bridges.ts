@@ -21,7 +21,13 @@ import { farEndOf } from './names.ts'
 import { OwnNetworks } from './own-networks.ts'
 import type { IdentifyInfo } from './reachability.ts'
 import { RELAY_FULL } from './relay.ts'
-import { addressee, behindRelay, isRelayed, mustBeDirect, reusingRelayed } from './relayed-transport.ts'
+import {
+  addressee,
+  behindRelay,
+  isRelayed,
+  mustBeDirect,
+  reusingRelayed
+} from './relayed-transport.ts'
 
 type Dial = Libp2p['dial']
 
@@ -42,7 +48,9 @@ export class Bridges {
   readonly #relays = new Set<Connection>()
   readonly #dials = new Shares(MAX_DIALS)
   /** The last dial that failed because there was no bridge, or none with room. */
-  #cutOff: { readonly family: IpFamily; readonly isFull: boolean; readonly atMs: number } | undefined
+  #cutOff:
+    | { readonly family: IpFamily; readonly isFull: boolean; readonly atMs: number }
+    | undefined
 
   /** From now on every dial of the host tries bridges, also those of the overlay and of a program's services. */
   constructor(host: Host, roster: Roster) {
@@ -57,7 +65,8 @@ export class Bridges {
   get cutOffFrom(): IpFamily | undefined {
     if (this.#cutOff === undefined) return undefined
     const { family, isFull, atMs } = this.#cutOff
-    const hasRoute = this.#connectedFamilies().has(family) || (!isFull && this.#bridges().length > 0)
+    const hasRoute =
+      this.#connectedFamilies().has(family) || (!isFull && this.#bridges().length > 0)
     return hasRoute || steadyMs() - atMs > CUT_OFF_MS ? undefined : family
   }
 
@@ -74,9 +83,11 @@ export class Bridges {
   async connectionTo(id: NodeId, asker: Connection): Promise<Connection | undefined> {
     if (!mayHaveBoth(this.#host.getMultiaddrs().map(String))) return undefined
     const peer = peerIdFromString(id)
-    const direct = (): Connection | undefined => this.#host.getConnections(peer).find(isOpenAndDirect)
+    const direct = (): Connection | undefined =>
+      this.#host.getConnections(peer).find(isOpenAndDirect)
     // The asker could dial a node with both versions itself, so that node is probably down.
-    if (direct() !== undefined || familiesOf(await this.#storedAddresses(peer)).size === 2) return direct()
+    if (direct() !== undefined || familiesOf(await this.#storedAddresses(peer)).size === 2)
+      return direct()
     const release = this.#dials.tryTake(holdersOf(asker))
     if (release === undefined) return undefined
     const dialling = this.#dial(peer, { signal: AbortSignal.timeout(DIAL_MS) })
@@ -105,7 +116,12 @@ export class Bridges {
       const peer = peerOf(target)
       if (peer === undefined || this.#connectedFamilies().size === 0) throw error
       return this.#dial(peer, options).catch(async (failure: unknown) =>
-        this.#dialThroughBridge(peer, [target, ...(await this.#storedAddresses(peer))], options, failure)
+        this.#dialThroughBridge(
+          peer,
+          [target, ...(await this.#storedAddresses(peer))],
+          options,
+          failure
+        )
       )
     }
   }
@@ -183,7 +199,8 @@ function familiesOf(addresses: readonly (Multiaddr | string)[]): Set<IpFamily> {
   for (const address of addresses.map(String)) {
     const [, version, host = ''] = /^\/(?:ip|dns)([46])\/([^/]+)/.exec(address) ?? []
     const isLoopback = /^(127\.|::1$|localhost$)/.test(host)
-    if (version !== undefined && !isLoopback && !isRelayed(address)) families.add(`IPv${version}` as IpFamily)
+    if (version !== undefined && !isLoopback && !isRelayed(address))
+      families.add(`IPv${version}` as IpFamily)
   }
   return families
 }
@@ -191,7 +208,8 @@ function familiesOf(addresses: readonly (Multiaddr | string)[]): Set<IpFamily> {
 /** A name in /dns may have addresses of both versions. */
 function mayHaveBoth(addresses: readonly string[]): boolean {
   return (
-    familiesOf(addresses).size === 2 || addresses.some((one) => one.startsWith('/dns/') && !isRelayed(one))
+    familiesOf(addresses).size === 2 ||
+    addresses.some((one) => one.startsWith('/dns/') && !isRelayed(one))
   )
 }
 

@@ -78,7 +78,8 @@ export class DialBack {
   ): Promise<void> {
     const channel = new JsonChannel(stream, 2 * DIAL_MS)
     const request = await channel.receive(readDialBackRequest)
-    const answer = provedBy(connection, request) ?? (await this.#dialBack(libp2p, connection, request))
+    const answer =
+      provedBy(connection, request) ?? (await this.#dialBack(libp2p, connection, request))
     await channel.send(
       answer ? { ...answer, ...(own.length > 0 && { also: own }) } : { refusal: 'not at present' }
     )
@@ -120,9 +121,14 @@ export class DialBack {
 }
 
 /** A connection that was dialled by name, and leads to the requested port, is the proof itself. A network's first node may have no others. */
-function provedBy(connection: Connection, { port, isWebSocket }: DialBackRequest): DialledBack | undefined {
+function provedBy(
+  connection: Connection,
+  { port, isWebSocket }: DialBackRequest
+): DialledBack | undefined {
   const [at, rest] =
-    /^(\/ip[46]\/[^/]+\/tcp\/\d+)(\/ws)?\/p2p\/\w+$/.exec(certainFarEndOf(connection) ?? '')?.slice(1) ?? []
+    /^(\/ip[46]\/[^/]+\/tcp\/\d+)(\/ws)?\/p2p\/\w+$/
+      .exec(certainFarEndOf(connection) ?? '')
+      ?.slice(1) ?? []
   const isRequested = at?.endsWith(`/${port}`) && (rest === '/ws') === (isWebSocket === true)
   return isRequested ? { at: at!, isOpen: true } : undefined
 }

@@ -27,7 +27,8 @@ const RETRY_MS = 60_000
 /** Returns the function to call when a peer of the same cluster is connected. */
 export function directUpgrader(host: Host, links: Lanes, punch: Punch) {
   // Only the node with the smaller id moves the traffic, so that the two do not race.
-  const isLeader = ({ remotePeer }: Connection): boolean => host.peerId.toString() < remotePeer.toString()
+  const isLeader = ({ remotePeer }: Connection): boolean =>
+    host.peerId.toString() < remotePeer.toString()
   const hasDirect = ({ remotePeer }: Connection): boolean =>
     host.getConnections(remotePeer).some(isOpenAndDirect)
 

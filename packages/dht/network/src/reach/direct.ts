@@ -55,7 +55,10 @@ export function directConnections(host: NodeLibp2p): (socket: UdpSocket) => Secu
     const signal = AbortSignal.any([wanted.signal, AbortSignal.timeout(HANDSHAKE_MS)])
     try {
       const secure = direction === 'inbound' ? noise.secureInbound : noise.secureOutbound
-      const { connection, remotePeer } = await secure(raw, { signal, skipStreamMuxerNegotiation: true })
+      const { connection, remotePeer } = await secure(raw, {
+        signal,
+        skipStreamMuxerNegotiation: true
+      })
       signal.throwIfAborted()
       if (remotePeer.toString() !== peer) throw new Error('another node has answered')
       return new DirectConnection(raw, yamux.createStreamMuxer(connection), wanted)
@@ -106,7 +109,9 @@ export class DirectConnection {
   /** Delivers what was sent, unless the peer takes too long. */
   async close(): Promise<void> {
     this.#unused = LINGER
-    await this.#raw.close({ signal: AbortSignal.timeout(CLOSE_MS) }).catch((error) => this.#raw.abort(error))
+    await this.#raw
+      .close({ signal: AbortSignal.timeout(CLOSE_MS) })
+      .catch((error) => this.#raw.abort(error))
   }
 
   #channelOf(stream: Stream): Channel {
@@ -120,6 +125,7 @@ export class DirectConnection {
     if (this.#unused === LINGER) void this.close()
     else if (this.#quiet >= QUIET.dead) this.#raw.abort(new Error('the peer is silent'))
     else if (this.#quiet === QUIET.silent) this.#onChange()
-    else if (this.#quiet === QUIET.ping) this.#muxer.ping?.({}).catch((error) => this.#raw.abort(error))
+    else if (this.#quiet === QUIET.ping)
+      this.#muxer.ping?.({}).catch((error) => this.#raw.abort(error))
   }
 }

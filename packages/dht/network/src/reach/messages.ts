@@ -46,7 +46,8 @@ export function readSignal(): void {}
 
 /** Returns the reason for a refusal, or undefined if the peer agrees. */
 export function readRefusal({ refusal }: Fields): string | undefined {
-  if (refusal === undefined || (typeof refusal === 'string' && /^[ -~]{0,200}$/.test(refusal))) return refusal
+  if (refusal === undefined || (typeof refusal === 'string' && /^[ -~]{0,200}$/.test(refusal)))
+    return refusal
   throw invalid('refusal', 'a short text')
 }
 
@@ -124,7 +125,8 @@ function isPositiveInteger(value: unknown, max: number): value is number {
 
 function readPeerId(field: string, value: unknown): NodeId {
   // Decoding base58 takes quadratic time.
-  if (typeof value === 'string' && /^[1Q]\w{1,127}$/.test(value)) return peerIdFromString(value).toString()
+  if (typeof value === 'string' && /^[1Q]\w{1,127}$/.test(value))
+    return peerIdFromString(value).toString()
   throw invalid(field, 'a peer id')
 }
 

@@ -34,7 +34,10 @@ export class Moves {
   readonly #onRouteLost: (peer: NodeId) => void
   readonly #stopTimers: readonly (() => void)[]
   /** The route that each connection had at its start, and this machine's addresses then. */
-  readonly #starts = new WeakMap<Connection, { route: Promise<string | undefined>; networks: OwnNetworks }>()
+  readonly #starts = new WeakMap<
+    Connection,
+    { route: Promise<string | undefined>; networks: OwnNetworks }
+  >()
   /** Vital connections with a ping in flight. */
   readonly #pinging = new Set<Connection>()
   /** Peers that have not been notified of the move yet. */
@@ -73,7 +76,8 @@ export class Moves {
     this.#networks = networks
     this.#onMove()
     const ms = before.addresses.every((ip) => networks.isOwn(ip)) ? MOVED_MS : GONE_MS
-    for (const connection of this.#libp2p.getConnections()) void this.#checkAfterMove(connection, ms)
+    for (const connection of this.#libp2p.getConnections())
+      void this.#checkAfterMove(connection, ms)
   }
 
   /** A peer is connected. */

@@ -60,7 +60,10 @@ export function noteFarEnd(
   const ofVersion = found.filter(({ family }) => family === version)
   const listed = ofVersion.find(({ address }) => listenAddrs.map(ipOf).includes(address))
   if (ofVersion.length === 1) unambiguous.add(connection)
-  farEnds.set(connection, withIp(connection.remoteAddr.toString(), listed ?? ofVersion[0] ?? found[0]))
+  farEnds.set(
+    connection,
+    withIp(connection.remoteAddr.toString(), listed ?? ofVersion[0] ?? found[0])
+  )
 }
 
 /** The address with its name's first IP address, on which a listener binds. */

@@ -26,10 +26,13 @@ export class OwnNetworks {
   readonly #macs = new Map<string, string>()
 
   constructor(interfaces = readInterfaces()) {
-    for (const { address, cidr, family, mac } of Object.values(interfaces).flatMap((one) => one ?? [])) {
+    for (const { address, cidr, family, mac } of Object.values(interfaces).flatMap(
+      (one) => one ?? []
+    )) {
       const neighbours = new BlockList()
       const bits = Number(cidr?.split('/')[1])
-      if (Number.isInteger(bits)) neighbours.addSubnet(address, bits, family === 'IPv6' ? 'ipv6' : 'ipv4')
+      if (Number.isInteger(bits))
+        neighbours.addSubnet(address, bits, family === 'IPv6' ? 'ipv6' : 'ipv4')
       this.#networks.set(address, neighbours)
       this.#macs.set(address, mac)
     }

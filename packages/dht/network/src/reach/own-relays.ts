@@ -87,7 +87,8 @@ export class OwnRelays {
 
   async #askEach(peers: ReadonlyMap<Connection, Offer>): Promise<void> {
     this.#isDue = false
-    for (const [relay, at] of this.#refusedAt) if (steadyMs() - at > REFUSED_MS) this.#refusedAt.delete(relay)
+    for (const [relay, at] of this.#refusedAt)
+      if (steadyMs() - at > REFUSED_MS) this.#refusedAt.delete(relay)
     let short = this.#shortOfRelays()
     for (const [connection, offer] of peers) {
       const routes = short.flatMap((family) => this.#routeAt(connection, offer, family) ?? [])
@@ -98,23 +99,32 @@ export class OwnRelays {
   }
 
   #shortOfRelays(): IpFamily[] {
-    const count = (family: IpFamily): number => this.#routes.filter((route) => route.family === family).length
+    const count = (family: IpFamily): number =>
+      this.#routes.filter((route) => route.family === family).length
     return this.#parent.needed().filter((family) => count(family) < RELAYS)
   }
 
   /** A new route through the peer, if it relays and has an address in this IP version. */
-  #routeAt(connection: Connection, { protocols, listenAddrs }: Offer, family: IpFamily): Route | undefined {
+  #routeAt(
+    connection: Connection,
+    { protocols, listenAddrs }: Offer,
+    family: IpFamily
+  ): Route | undefined {
     const relay = connection.remotePeer.toString()
     const isKnown = this.#routes.some((route) => route.relay === relay && route.family === family)
-    if (isKnown || this.#refusedAt.has(relay) || !protocols.includes(RELAY_PROTOCOL)) return undefined
+    if (isKnown || this.#refusedAt.has(relay) || !protocols.includes(RELAY_PROTOCOL))
+      return undefined
     const { direction, remoteAddr, remotePeer } = connection
-    const resolved = (one: Multiaddr): Multiaddr | string => (one === remoteAddr ? farEndOf(connection) : one)
+    const resolved = (one: Multiaddr): Multiaddr | string =>
+      one === remoteAddr ? farEndOf(connection) : one
     // In the other version, only a public address is known to work: the relay has proved it.
     const candidates =
       familyOf(farEndOf(connection)) === family
         ? [...(direction === 'outbound' ? [remoteAddr] : []), ...listenAddrs]
         : listenAddrs.filter(isPublic)
-    const addresses = candidates.filter((one) => canLeadToRelay(one) && familyOf(resolved(one)) === family)
+    const addresses = candidates.filter(
+      (one) => canLeadToRelay(one) && familyOf(resolved(one)) === family
+    )
     // A neighbour of this node may relay as well. Others then need another address of it.
     const address = addresses.find((one) => !this.#parent.isNear(resolved(one))) ?? addresses[0]
     return address && { relay, family, address: behindRelay(withPeerId(address, remotePeer)) }

@@ -19,7 +19,13 @@ import type { Host } from '../libp2p/host.ts'
 import { PUNCH_PROTOCOL } from '../protocol.ts'
 import { holdersOf, Shares } from '../shares.ts'
 import { JsonChannel } from './json-channel.ts'
-import { type Endpoint, PUNCH_ADDRESSES, readPunchOffer, readPunchResult, readSignal } from './messages.ts'
+import {
+  type Endpoint,
+  PUNCH_ADDRESSES,
+  readPunchOffer,
+  readPunchResult,
+  readSignal
+} from './messages.ts'
 import { farEndOf } from './names.ts'
 import { ipOf, isLoopbackIp, OwnNetworks, sourceTowards } from './own-networks.ts'
 import { resumable } from './resumable-stream.ts'
@@ -55,7 +61,9 @@ export class Punch {
   ) {
     this.#onUnavailable = onUnavailable
     this.#host = host
-    this.#listenIps = listen.flatMap((address) => ipOf(address) ?? []).filter((ip) => !isLoopbackIp(ip))
+    this.#listenIps = listen
+      .flatMap((address) => ipOf(address) ?? [])
+      .filter((ip) => !isLoopbackIp(ip))
     this.#observers = observers
   }
 
@@ -141,7 +149,12 @@ export class Punch {
       const { host, port } = endpoint
       const address = multiaddr(`/ip${isIP(host)}/${host}/udp/${port}/p2p/${relayed.remotePeer}`)
       const log = this.#host.logger.forComponent('halley:punch')
-      const connection = new UdxConnection(direct, address, isInitiator ? 'outbound' : 'inbound', log)
+      const connection = new UdxConnection(
+        direct,
+        address,
+        isInitiator ? 'outbound' : 'inbound',
+        log
+      )
       const signal = AbortSignal.timeout(PUNCH_TIMEOUT_MS)
       const { upgrader } = this.#host.services
       if (isInitiator) await upgrader.upgradeOutbound(connection, { signal })
@@ -162,20 +175,30 @@ export class Punch {
       if (bound !== undefined && isIP(bound) !== isIP(node.host)) return undefined
       const answer = socket.seenBy(node, randomBytes(8).toString('hex'), ADDRESS_TIMEOUT_MS)
       // A machine without that IP version would hold up each punch until the timeout.
-      return bound !== undefined || (await sourceTowards(node.host)) !== undefined ? answer : undefined
+      return bound !== undefined || (await sourceTowards(node.host)) !== undefined
+        ? answer
+        : undefined
     }
     const seen = (await Promise.all(this.#observers().map(ask))).filter((one) => one !== undefined)
-    const firstSeen = [4, 6].flatMap((version) => seen.find(({ host }) => isIP(host) === version) ?? [])
+    const firstSeen = [4, 6].flatMap(
+      (version) => seen.find(({ host }) => isIP(host) === version) ?? []
+    )
     // A firewall admits answers only to the address that the machine sends from, and with IPv6 it often has several.
-    const sources = (await Promise.all(ANYWHERE.map(sourceTowards))).filter((ip) => ip !== undefined)
-    const local = (ips: readonly string[]): Endpoint[] => ips.map((host) => ({ host, port: socket.port }))
+    const sources = (await Promise.all(ANYWHERE.map(sourceTowards))).filter(
+      (ip) => ip !== undefined
+    )
+    const local = (ips: readonly string[]): Endpoint[] =>
+      ips.map((host) => ({ host, port: socket.port }))
     const all = [
       ...firstSeen,
       ...local(bound ? [bound] : sources),
       ...seen,
       ...local(new OwnNetworks().addresses)
     ]
-    return [...new Map(all.map((one) => [`${one.host} ${one.port}`, one])).values()].slice(0, PUNCH_ADDRESSES)
+    return [...new Map(all.map((one) => [`${one.host} ${one.port}`, one])).values()].slice(
+      0,
+      PUNCH_ADDRESSES
+    )
   }
 }
 

@@ -20,7 +20,15 @@ import { DIAL_BACK_PROTOCOL, PUNCH_PROTOCOL } from '../protocol.ts'
 import type { DialBack } from './dial-back.ts'
 import type { DialBackRequest, Endpoint } from './messages.ts'
 import { farEndOf } from './names.ts'
-import { endpointOf, FAMILIES, familyOf, ipOf, isLoopbackIp, isPublic, OwnNetworks } from './own-networks.ts'
+import {
+  endpointOf,
+  FAMILIES,
+  familyOf,
+  ipOf,
+  isLoopbackIp,
+  isPublic,
+  OwnNetworks
+} from './own-networks.ts'
 import { OwnRelays } from './own-relays.ts'
 import { isRelayed } from './relayed-transport.ts'
 
@@ -46,7 +54,10 @@ export interface DialBackResult {
 }
 
 /** What a peer reports in identify. */
-export type IdentifyInfo = Pick<IdentifyResult, 'protocols' | 'listenAddrs' | 'observedAddr' | 'agentVersion'>
+export type IdentifyInfo = Pick<
+  IdentifyResult,
+  'protocols' | 'listenAddrs' | 'observedAddr' | 'agentVersion'
+>
 
 /**
  * Whether others can dial a node; undefined if that is not known. A dial may also fail because the peer is busy, so it is enough that half
@@ -80,7 +91,10 @@ export class Reachability {
   readonly #dialBack: DialBack
   readonly #announced: readonly Multiaddr[]
   readonly #surroundings: Surroundings
-  readonly #results = { IPv4: new Map<NodeId, DialBackResult>(), IPv6: new Map<NodeId, DialBackResult>() }
+  readonly #results = {
+    IPv4: new Map<NodeId, DialBackResult>(),
+    IPv6: new Map<NodeId, DialBackResult>()
+  }
   /** The addresses of rule 2. They outlast the results, so that they are not withdrawn while a test is repeated. */
   readonly #proved = new Map<IpFamily, readonly string[]>()
   readonly #relays = new OwnRelays({
@@ -166,7 +180,8 @@ export class Reachability {
     const results = this.#resultsIn(family)
     const verdict = verdictOf(results)
     // Among the nodes of one machine, a failure may only mean that it is busy. So it counts once PEERS have answered, or no peer is left to ask.
-    const awaitsMoreResults = verdict === false && results.length < PEERS && this.#unasked(family).length > 0
+    const awaitsMoreResults =
+      verdict === false && results.length < PEERS && this.#unasked(family).length > 0
     return awaitsMoreResults && this.#eligible.areLocal ? undefined : verdict
   }
 
@@ -268,8 +283,11 @@ export class Reachability {
 
   get view(): Omit<ReachView, 'relaying' | 'upnp'> {
     const results = FAMILIES.flatMap((family) => this.#resultsIn(family))
-    const at = (results.find(({ isProved }) => isProved) ?? results.find(({ at }) => at !== undefined))?.at
-    const shown = (family: IpFamily): Reachable => reachable(this.#believed(this.#verdictIn(family)))
+    const at = (
+      results.find(({ isProved }) => isProved) ?? results.find(({ at }) => at !== undefined)
+    )?.at
+    const shown = (family: IpFamily): Reachable =>
+      reachable(this.#believed(this.#verdictIn(family)))
     return {
       reachable: reachable(this.isOpen),
       byIpVersion: { IPv4: shown('IPv4'), IPv6: shown('IPv6') },
@@ -284,10 +302,13 @@ export class Reachability {
    */
   get addresses(): string[] {
     const mayBeOpen = (family: IpFamily): boolean =>
-      !this.#eligible.spanMachines || (this.#hasPublicPeer(family) && this.#verdictIn(family) !== false)
+      !this.#eligible.spanMachines ||
+      (this.#hasPublicPeer(family) && this.#verdictIn(family) !== false)
     const untested = this.#publicListening.filter((address) => mayBeOpen(familyOf(address)))
     const self = `/p2p/${this.#host.peerId.toString()}`
-    return [...new Set([...this.#host.getMultiaddrs().map(String), ...untested.map((one) => one + self)])]
+    return [
+      ...new Set([...this.#host.getMultiaddrs().map(String), ...untested.map((one) => one + self)])
+    ]
   }
 
   /** The TCP address of each IP version at which peers are invited to test this node, by rule 4. */
@@ -337,7 +358,8 @@ export class Reachability {
       isStalled ? this.#lost(connection) : this.#add(connection, identified)
     )
     const ip = identified.observedAddr && ipOf(identified.observedAddr)
-    if (ip !== undefined && !this.#networks.isOwn(ip)) this.#behindNat.add(familyOf(farEndOf(connection)))
+    if (ip !== undefined && !this.#networks.isOwn(ip))
+      this.#behindNat.add(familyOf(farEndOf(connection)))
     this.#add(connection, identified)
   }
 
@@ -353,8 +375,10 @@ export class Reachability {
     const before = this.#networks
     this.#networks = new OwnNetworks()
     // A server keeps its address when only a container has started.
-    const stays = (at: string): boolean => [before, this.#networks].every((one) => one.isOwn(ipOf(at) ?? ''))
-    for (const [family, proved] of this.#proved) if (!proved.every(stays)) this.#proved.delete(family)
+    const stays = (at: string): boolean =>
+      [before, this.#networks].every((one) => one.isOwn(ipOf(at) ?? ''))
+    for (const [family, proved] of this.#proved)
+      if (!proved.every(stays)) this.#proved.delete(family)
     this.#cachedEligible = undefined
     this.#relays.forgetRefusals()
     this.#behindNat.clear()
@@ -409,7 +433,8 @@ export class Reachability {
   async #askPeers(): Promise<void> {
     if (this.#isAsking) return
     const now = steadyMs()
-    const toAsk = this.#request('IPv4') === undefined ? [] : FAMILIES.flatMap((family) => this.#toAsk(family))
+    const toAsk =
+      this.#request('IPv4') === undefined ? [] : FAMILIES.flatMap((family) => this.#toAsk(family))
     if (toAsk.length === 0) return this.#dropExpired()
     this.#isAsking = true
     const epoch = this.#epoch
@@ -533,7 +558,8 @@ export class Reachability {
     const unasked = this.#unasked(family)
       .filter(isDue)
       .slice(0, Math.max(0, wanted - results.length))
-    const mayLearnAddress = this.#announced.length === 0 && results.every(({ at }) => at === undefined)
+    const mayLearnAddress =
+      this.#announced.length === 0 && results.every(({ at }) => at === undefined)
     if (unasked.length > 0 || !mayLearnAddress) return unasked
     // An inbound connection does not show at which address it has arrived.
     const askable = this.#peersIn(family).filter((one) => isPublic(farEndOf(one)) && isDue(one))
@@ -597,7 +623,9 @@ export class Reachability {
     const beyondLoopback = this.#listening.filter((one) => !isLoopbackIp(ipOf(one)))
     const ofVersion = beyondLoopback.filter((one) => familyOf(one) === family)
     return (
-      requestFor(ofVersion) ?? requestFor([...beyondLoopback, ...this.directAddresses()]) ?? this.#forwarded
+      requestFor(ofVersion) ??
+      requestFor([...beyondLoopback, ...this.directAddresses()]) ??
+      this.#forwarded
     )
   }
 }
@@ -607,7 +635,9 @@ function isFresh(result: DialBackResult | undefined): boolean {
 }
 
 function requestFor(addresses: readonly string[]): DialBackRequest | undefined {
-  const [port] = addresses.flatMap((address) => /\/tcp\/(\d+)(?:\/p2p\/|$)/.exec(address)?.[1] ?? [])
+  const [port] = addresses.flatMap(
+    (address) => /\/tcp\/(\d+)(?:\/p2p\/|$)/.exec(address)?.[1] ?? []
+  )
   if (port !== undefined) return { port: Number(port), isWebSocket: false }
   const webSocket = addresses.map(webSocketOf).find((endpoint) => endpoint?.isSecure === false)
   return webSocket && { port: webSocket.port, isWebSocket: true }

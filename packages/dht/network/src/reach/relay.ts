@@ -79,7 +79,8 @@ export class Relay {
   async accept(stream: Stream, connection: Connection): Promise<void> {
     const channel = new JsonChannel(stream, RELAY_ANSWER_MS)
     const to = await channel.receive(readRelayRequest)
-    const refusal = to === undefined ? this.#admit(connection) : await this.#connect(channel, connection, to)
+    const refusal =
+      to === undefined ? this.#admit(connection) : await this.#connect(channel, connection, to)
     if (refusal !== undefined) this.#refused++
     // `#connect` has answered already, and the relayed connection is over.
     if (to !== undefined && refusal === undefined) return
@@ -142,7 +143,8 @@ export class Relay {
     const pace = this.#budget.pacer()
     let isOverdrawn = false
     const resumeIfPossible = (): void => {
-      if (from.readStatus === 'paused' && !to.writableNeedsDrain && !isOverdrawn) guarded(() => from.resume())
+      if (from.readStatus === 'paused' && !to.writableNeedsDrain && !isOverdrawn)
+        guarded(() => from.resume())
     }
     const wait = (ms: number): void => {
       isOverdrawn = true
@@ -174,14 +176,16 @@ export class Relay {
     return new Promise((resolve) => {
       const closed = (error?: Error): void => {
         // After an orderly close, the bytes that the throttle holds back are still passed on.
-        if (error === undefined && from.readBufferLength > 0) from.addEventListener('end', () => end())
+        if (error === undefined && from.readBufferLength > 0)
+          from.addEventListener('end', () => end())
         else end(error)
         // The other peer could otherwise hold the slot forever, by never closing its side.
         setTimeout(() => to.abort(new Error('the other end is gone')), RELAY_ANSWER_MS).unref()
         resolve()
       }
       // A stream may have closed during the handover, before these listeners were added.
-      if (from.remoteWriteStatus === 'closed') closed(new Error('the peer has left during the handover'))
+      if (from.remoteWriteStatus === 'closed')
+        closed(new Error('the peer has left during the handover'))
       else from.addEventListener('close', ({ error }) => closed(error))
     })
   }
@@ -191,7 +195,11 @@ export class Relay {
  * Opens a stream to a client for a connection of the peer `from`. Undefined if the client refuses it, or does not answer.
  * @param request that peer's channel, whose further bytes are passed on meanwhile
  */
-async function handOver(client: Connection, from: NodeId, request: JsonChannel): Promise<Stream | undefined> {
+async function handOver(
+  client: Connection,
+  from: NodeId,
+  request: JsonChannel
+): Promise<Stream | undefined> {
   let stream: Stream | undefined
   try {
     stream = await proposeStream(client, RELAYED_PROTOCOL, RELAY_ANSWER_MS)

@@ -59,7 +59,10 @@ export function mustBeDirect(options: DialOptions = {}): boolean {
  * Lets a dial of a peer's addresses reuse a relayed connection. libp2p builds another one if any of them is direct, as the private addresses
  * of a peer behind NAT are. A dial that names no relay may know a route that the peer does not advertise, so it gets the relayed connection only if it fails.
  */
-export function reusingRelayed(host: Pick<Libp2p, 'getConnections'>, open: Libp2p['dial']): Libp2p['dial'] {
+export function reusingRelayed(
+  host: Pick<Libp2p, 'getConnections'>,
+  open: Libp2p['dial']
+): Libp2p['dial'] {
   const isConnected = (peer: PeerId): boolean =>
     host.getConnections(peer).some((one) => isLive(one) && one.limits === undefined)
   return async (target, options = {}) => {
@@ -79,21 +82,30 @@ export function reusingRelayed(host: Pick<Libp2p, 'getConnections'>, open: Libp2
 export function addressee(target: DialTarget): PeerId | undefined {
   const addresses = [target].flat()
   if (!addresses.every(isMultiaddr)) return undefined
-  if (addresses.every((address) => isRelayed(address) && !ENDS_AT_PEER.test(`${address}`))) return undefined
+  if (addresses.every((address) => isRelayed(address) && !ENDS_AT_PEER.test(`${address}`)))
+    return undefined
   const ids = new Set(
-    addresses.map((address) => address.getComponents().findLast(({ code }) => code === CODE_P2P)?.value)
+    addresses.map(
+      (address) => address.getComponents().findLast(({ code }) => code === CODE_P2P)?.value
+    )
   )
   const [id] = ids
   return id === undefined || ids.size > 1 ? undefined : peerIdFromString(id)
 }
 
 /** @param connections the limit on relayed connections that one connection to a relay may carry */
-export function relayedTransport(connections: number): (components: Components) => Transport & Startable {
+export function relayedTransport(
+  connections: number
+): (components: Components) => Transport & Startable {
   return ({ peerId, registrar, upgrader, connectionManager, transportManager }) => ({
     [transportSymbol]: true,
     [Symbol.toStringTag]: NAME,
     start: () =>
-      registrar.handle(RELAYED_PROTOCOL, (...from) => accept(upgrader, ...from), streamLimit(connections)),
+      registrar.handle(
+        RELAYED_PROTOCOL,
+        (...from) => accept(upgrader, ...from),
+        streamLimit(connections)
+      ),
     stop() {},
     // A relay does not dial its clients through itself.
     dialFilter: (addresses) =>
@@ -165,7 +177,9 @@ async function accept(upgrader: Upgrader, stream: Stream, relay: Connection): Pr
   const address = multiaddr(`${source}/p2p/${relay.remotePeer.toString()}${CIRCUIT}/p2p/${from}`)
   const signal = AbortSignal.timeout(RELAY_ANSWER_MS)
   const connection = new StreamConnection(channel.end(), address, 'inbound')
-  await upgrader.upgradeInbound(connection, { signal }).catch((error: Error) => connection.abort(error))
+  await upgrader
+    .upgradeInbound(connection, { signal })
+    .catch((error: Error) => connection.abort(error))
 }
 
 /** @throws Error if the address names no peer */

@@ -80,7 +80,8 @@ export class ResumableStream extends EventEmitter implements ByteStream {
       if (stream === this.#spare) this.#changeStream()
       if (stream === this.#current) this.#onData(bytes)
     })
-    for (const event of ['drain', 'end']) stream.on(event, () => stream === this.#current && this.emit(event))
+    for (const event of ['drain', 'end'])
+      stream.on(event, () => stream === this.#current && this.emit(event))
     stream.on('error', (error) => (failure = error))
     stream.on('close', () => {
       if (stream === this.#spare) this.#spare = undefined
@@ -129,7 +130,8 @@ export class ResumableStream extends EventEmitter implements ByteStream {
     if (peerHas < this.#acknowledged || peerHas > this.#written) return this.destroy()
     this.#acknowledge(peerHas)
     this.#spare = this.#open(this.#turn + 1)
-    const hasRoom = this.#unacknowledged.byteLength === 0 || this.#current.write(this.#unacknowledged.slice())
+    const hasRoom =
+      this.#unacknowledged.byteLength === 0 || this.#current.write(this.#unacknowledged.slice())
     if (this.#isEnded) this.#current.end()
     else if (hasRoom) this.emit('drain')
     if (first.length > COUNT_BYTES) this.#onData(first.subarray(COUNT_BYTES))

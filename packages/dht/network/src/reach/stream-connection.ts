@@ -11,7 +11,9 @@ import { forwardedError } from '../faults.ts'
  */
 export function onRoom(stream: Stream, listener: () => void): void {
   // The stream tries in a microtask of its own, which is queued first.
-  stream.addEventListener('drain', () => queueMicrotask(() => stream.writableNeedsDrain || listener()))
+  stream.addEventListener('drain', () =>
+    queueMicrotask(() => stream.writableNeedsDrain || listener())
+  )
 }
 
 export class StreamConnection extends AbstractMultiaddrConnection {
@@ -27,7 +29,9 @@ export class StreamConnection extends AbstractMultiaddrConnection {
     super({ remoteAddr, direction, log: stream.log })
     this.#stream = stream
     onRoom(stream, () => this.safeDispatchEvent('drain'))
-    stream.addEventListener('close', ({ error }) => this.onTransportClosed(error && forwardedError(error)))
+    stream.addEventListener('close', ({ error }) =>
+      this.onTransportClosed(error && forwardedError(error))
+    )
     if (answered === undefined) this.#read()
     else
       answered.then(

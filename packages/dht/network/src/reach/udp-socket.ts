@@ -31,7 +31,9 @@ export function answerToSee(packet: Uint8Array, { host, port }: Endpoint): Uint8
 }
 
 function wordsOf(packet: Uint8Array): string[] {
-  return packet.length === PACKET_BYTES ? Buffer.from(packet).toString('latin1').trim().split(' ') : []
+  return packet.length === PACKET_BYTES
+    ? Buffer.from(packet).toString('latin1').trim().split(' ')
+    : []
 }
 
 function packetOf(text: string): Buffer {

@@ -22,7 +22,12 @@ export class UdxConnection extends AbstractMultiaddrConnection {
   #heldBytes = 0
   #passedOnAt = 0
 
-  constructor(stream: ByteStream, remoteAddr: Multiaddr, direction: 'inbound' | 'outbound', log: Logger) {
+  constructor(
+    stream: ByteStream,
+    remoteAddr: Multiaddr,
+    direction: 'inbound' | 'outbound',
+    log: Logger
+  ) {
     super({ remoteAddr, direction, log })
     this.#stream = stream
     stream.setKeepalive(KEEP_ALIVE_MS)

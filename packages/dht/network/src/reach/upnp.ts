@@ -17,7 +17,9 @@ import type { Endpoint } from './messages.ts'
 import { OwnNetworks } from './own-networks.ts'
 
 const SSDP_MULTICAST: Endpoint = { host: '239.255.255.250', port: 1900 }
-const DEVICES = [1, 2].map((version) => `urn:schemas-upnp-org:device:InternetGatewayDevice:${version}`)
+const DEVICES = [1, 2].map(
+  (version) => `urn:schemas-upnp-org:device:InternetGatewayDevice:${version}`
+)
 const ROUTER_MS = 3_000
 const LEASE_S = 3_600
 const PROTOCOLS = ['TCP', 'UDP']
@@ -110,13 +112,16 @@ export class Upnp {
     const last = Math.min(first + PORTS - 1, 65_535)
     for (let port = first; port <= last; port++) {
       this.#closing.signal.throwIfAborted()
-      const refusals = await Promise.all(PROTOCOLS.map((protocol) => this.#ask(forwarder, port, protocol)))
+      const refusals = await Promise.all(
+        PROTOCOLS.map((protocol) => this.#ask(forwarder, port, protocol))
+      )
       const refusal = refusals.find((code) => code !== undefined)
       if (refusal === undefined) return port
       // A renewal that fails leaves the port in use until its lease ends.
       if (refusal === TAKEN || port !== this.#forwarded)
         await this.#remove((mapping) => mapping.port === port)
-      if (refusal !== TAKEN) throw new Error(`the router refuses to forward port ${port}: error ${refusal}`)
+      if (refusal !== TAKEN)
+        throw new Error(`the router refuses to forward port ${port}: error ${refusal}`)
     }
     throw new Error(`other machines have the ports ${first} to ${last} of the router`)
   }
@@ -156,7 +161,9 @@ export class Upnp {
         await call(mapping.forwarder, 'DeletePortMapping', keyOf(mapping))
       this.#mappings.delete(name)
     }
-    await Promise.allSettled([...this.#mappings].filter(([, mapping]) => isUnwanted(mapping)).map(remove))
+    await Promise.allSettled(
+      [...this.#mappings].filter(([, mapping]) => isUnwanted(mapping)).map(remove)
+    )
   }
 }
 
@@ -194,7 +201,8 @@ async function findForwarder(search: Endpoint, signal: AbortSignal): Promise<For
         () => {}
       )
     })
-    for (const device of DEVICES) socket.send(searchRequest(device, search), search.port, search.host)
+    for (const device of DEVICES)
+      socket.send(searchRequest(device, search), search.port, search.host)
     const found = await Promise.race([promise, pause(ROUTER_MS, undefined, { ref: false, signal })])
     if (found === undefined) throw new Error('no router answers that forwards ports')
     return found
@@ -215,7 +223,10 @@ function searchRequest(device: string, { host, port }: Endpoint): string {
 }
 
 async function describe(location: URL): Promise<Forwarder | undefined> {
-  const answer = await fetch(location, { signal: AbortSignal.timeout(ROUTER_MS), redirect: 'error' })
+  const answer = await fetch(location, {
+    signal: AbortSignal.timeout(ROUTER_MS),
+    redirect: 'error'
+  })
   return forwarderIn(await textOf(answer), location)
 }
 
@@ -234,13 +245,15 @@ async function textOf({ body }: Response): Promise<string> {
 /** Finds the service that forwards ports in the description of a router. */
 export function forwarderIn(description: string, location: URL): Forwarder | undefined {
   for (const service of description.split('<service>').slice(1)) {
-    const type = /<serviceType>\s*(urn:schemas-upnp-org:service:WAN(?:IP|PPP)Connection:\d)\s*</.exec(
-      service
-    )?.[1]
+    const type =
+      /<serviceType>\s*(urn:schemas-upnp-org:service:WAN(?:IP|PPP)Connection:\d)\s*</.exec(
+        service
+      )?.[1]
     const path = /<controlURL>\s*([^<\s]+)\s*</.exec(service)?.[1]
     if (type === undefined || path === undefined || !URL.canParse(path, location.href)) continue
     const url = new URL(path, location)
-    if (url.protocol === location.protocol && url.hostname === location.hostname) return { type, url }
+    if (url.protocol === location.protocol && url.hostname === location.hostname)
+      return { type, url }
   }
   return undefined
 }

@@ -24,7 +24,12 @@ export interface BudgetState {
 /** The state with its times shifted by `ms`. Budgets use the monotonic clock, and stored states the wall clock. */
 export function shiftTimes(state: BudgetState, ms: Millis): BudgetState {
   const { at, easeAt, steppedAt } = state
-  return { ...state, at: at + ms, easeAt: easeAt && easeAt + ms, steppedAt: steppedAt && steppedAt + ms }
+  return {
+    ...state,
+    at: at + ms,
+    easeAt: easeAt && easeAt + ms,
+    steppedAt: steppedAt && steppedAt + ms
+  }
 }
 
 /** Time without running dry after which a penalty is halved. */

@@ -45,7 +45,8 @@ export class Debts {
   /** Restores the debts that were stored before the node restarted. */
   owed(debts: readonly Debt[], now: Millis): void {
     for (const { kind, name, state } of debts)
-      if (state !== undefined) this.#ledgers[kind].restore(name, shiftTimes(state, now - this.#wall()), now)
+      if (state !== undefined)
+        this.#ledgers[kind].restore(name, shiftTimes(state, now - this.#wall()), now)
     this.charged(now)
   }
 

@@ -38,7 +38,8 @@ export class Ledger {
     const isDry = account.budget.spend(amount, now)
     account.recent.add(amount, now)
     const mayChangeMaps = known === undefined || account.budget.hasDebt(now)
-    if (mayChangeMaps || Math.abs(now - account.touchedAt) >= TOUCHED_MS) this.#store(name, account, now)
+    if (mayChangeMaps || Math.abs(now - account.touchedAt) >= TOUCHED_MS)
+      this.#store(name, account, now)
     return isDry
   }
 

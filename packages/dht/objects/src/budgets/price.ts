@@ -60,7 +60,11 @@ const MAX_MICROS = 40_000
  *
  * @param measured microseconds by the clock, over all parts of the invocation
  */
-export function priceOf(invocation: Invocation, outcome: Outcome, measured = outcome.micros ?? 0): Price {
+export function priceOf(
+  invocation: Invocation,
+  outcome: Outcome,
+  measured = outcome.micros ?? 0
+): Price {
   if (!outcome.ok && NEVER_RAN.has(outcome.failure.code) && outcome.usage.steps === NO_USAGE.steps)
     return FREE
   if (!outcome.ok && outcome.failure.code === 'WALL_CLOCK_EXCEEDED')
@@ -111,13 +115,17 @@ function repliedBytes(outcome: Outcome): number {
   if (!outcome.ok) return 0
   let bytes = lengthOf(outcome.reply)
   for (const { data } of outcome.replies ?? []) bytes += data.length
-  for (const { content, context } of outcome.sends ?? []) bytes += content.length + lengthOf(context)
+  for (const { content, context } of outcome.sends ?? [])
+    bytes += content.length + lengthOf(context)
   return bytes
 }
 
 function changedBytes(outcome: Outcome): number {
   if (!outcome.ok) return 0
-  return (outcome.stateChanged ? outcome.state.length : 0) + (outcome.localChanged ? outcome.local.length : 0)
+  return (
+    (outcome.stateChanged ? outcome.state.length : 0) +
+    (outcome.localChanged ? outcome.local.length : 0)
+  )
 }
 
 function lengthOf(value: EncodedValue | undefined): number {

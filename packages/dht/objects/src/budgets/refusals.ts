@@ -33,7 +33,12 @@ const TTL_MS = 1_000
 export class Refusals {
   readonly #recent = new LruMap<string, Refusal>(MAX_ENTRIES)
 
-  note(event: Event & Pick<EventFacts, 'live'>, owner: NodeId, failure: Failure, now: Millis): void {
+  note(
+    event: Event & Pick<EventFacts, 'live'>,
+    owner: NodeId,
+    failure: Failure,
+    now: Millis
+  ): void {
     // At a topic's bucket, the budgets are the caller's alone.
     if (isBucket(event.request.key)) return
     const ownership = event.live.at(-1)?.ownership
@@ -67,7 +72,9 @@ export class Refusals {
 function isOwnerWrite(event: Event, { owner, holder }: Refusal): boolean {
   if (isGetOrCall(event.request)) return false
   if (event.request.op === 'delete' && event.request.force) return true
-  return actsAsOwner(event, owner) || (holder !== undefined && claimOf(event.request)?.key === holder)
+  return (
+    actsAsOwner(event, owner) || (holder !== undefined && claimOf(event.request)?.key === holder)
+  )
 }
 
 /** Refusals are cached for each kind of event. `call` is a method known to write. Any other method is paid for as a get (writing-methods.ts). */

@@ -105,7 +105,9 @@ export class Spending {
     const over = overSender
       ? { ...overSender, ...OF_SENDER }
       : this.#overspent(accountsOf(spender, trigger), now)
-    const reserveWaitMs = isOwnerWrite ? this.#reserveWaitMs(spender.owner, now) : Number.POSITIVE_INFINITY
+    const reserveWaitMs = isOwnerWrite
+      ? this.#reserveWaitMs(spender.owner, now)
+      : Number.POSITIVE_INFINITY
     if (over !== undefined && reserveWaitMs > 0) {
       this.#counts.add(over.count)
       return exceeded(over, Math.min(over.summary.waitMs, reserveWaitMs))
@@ -129,7 +131,10 @@ export class Spending {
     now: Millis
   ): Failure | undefined {
     const headroom = this.#shareBucketSize * (isBackground ? 0.5 : isGet ? 0.1 : 0)
-    const retryAfterMs = this.#share.waitMs(now, headroom + this.#running.size * this.#expectedNow(now))
+    const retryAfterMs = this.#share.waitMs(
+      now,
+      headroom + this.#running.size * this.#expectedNow(now)
+    )
     if (retryAfterMs === 0) return undefined
     this.#counts.add('busyHandlers')
     const allowed = this.#options.handlerPercent
@@ -144,19 +149,27 @@ export class Spending {
   #reserveWaitMs(owner: NodeId, now: Millis): Millis {
     const usedAt = this.#reserveUsedAt.get(owner)
     // If the clock was set back, nobody waits for longer.
-    return usedAt === undefined || usedAt > now ? 0 : Math.max(0, usedAt + this.#options.reserveEveryMs - now)
+    return usedAt === undefined || usedAt > now
+      ? 0
+      : Math.max(0, usedAt + this.#options.reserveEveryMs - now)
   }
 
   #overspent({ key, owner }: Spender, now: Millis): Overspent | undefined {
     // Fast path for the usual case, which needs no account summaries.
     const objectWaitMs = this.#cpu.waitMs(key, now) || this.#bytes.waitMs(key, now)
-    const waitMs = objectWaitMs || this.#ownerCpu.waitMs(owner, now) || this.#ownerBytes.waitMs(owner, now)
+    const waitMs =
+      objectWaitMs || this.#ownerCpu.waitMs(owner, now) || this.#ownerBytes.waitMs(owner, now)
     if (waitMs === 0) return undefined
     const checks = [
       ['cpuOverspent', 'the handlers of this object have used their CPU', this.#cpu, key],
       ['bytesOverspent', 'the handlers of this object have sent their bytes', this.#bytes, key],
       ['ownersOverspent', 'the objects of this owner have used their CPU', this.#ownerCpu, owner],
-      ['ownerBytesOverspent', 'the objects of this owner have sent their bytes', this.#ownerBytes, owner]
+      [
+        'ownerBytesOverspent',
+        'the objects of this owner have sent their bytes',
+        this.#ownerBytes,
+        owner
+      ]
     ] as const
     for (const [count, what, ledger, name] of checks) {
       const summary = ledger.summary(name, now)
@@ -179,7 +192,9 @@ export class Spending {
   /** Charges the node's share, which is due at once, whoever pays in the end. Measured time differs from node to node, so only the share is charged by it. */
   chargeShare(trigger: Trigger, price: Price, now: Millis): void {
     if (price.micros === 0 || !usesShare(trigger)) return
-    const shareMicros = trigger.isTrusted ? Math.min(price.shareMicros, SHORT_RUN_MICROS) : price.shareMicros
+    const shareMicros = trigger.isTrusted
+      ? Math.min(price.shareMicros, SHORT_RUN_MICROS)
+      : price.shareMicros
     this.#counts.add('shareMicros', Math.round(shareMicros))
     this.#share.spend(shareMicros, now)
     this.#expectedMicros = Math.max(shareMicros, this.#expectedNow(now) * EXPECTED_DECAY)
@@ -216,11 +231,15 @@ export class Spending {
   }
 
   /** What the object and its owner have spent at this node: of each pair of budgets, the one that is nearer to its limit. */
-  of({ key, owner }: Spender, now: Millis): Omit<BudgetUsage, 'operations' | 'ownerOperations' | 'storage'> {
+  of(
+    { key, owner }: Spender,
+    now: Millis
+  ): Omit<BudgetUsage, 'operations' | 'ownerOperations' | 'storage'> {
     const tighter = (ledger: Ledger, name: string, unit: number): BudgetSummary => {
       const [gets, others] = [ledger.summary(name, now), ledger.summary(OTHER_EVENTS + name, now)]
       // The longer wait decides; without a wait, the larger used fraction does.
-      const order = others.waitMs - gets.waitMs || others.spent / others.allowed - gets.spent / gets.allowed
+      const order =
+        others.waitMs - gets.waitMs || others.spent / others.allowed - gets.spent / gets.allowed
       const { spent, allowed, penalty, waitMs } = order > 0 ? others : gets
       const roundedUp = Math.ceil(Math.round(spent) / unit) * unit
       return { spent: roundedUp, allowed: Math.round(allowed), penalty, waitMs }
@@ -302,7 +321,8 @@ const OF_SENDER = {
 function exceeded({ what, summary, unit, payer }: Overspent, waitMs: Millis): Failure {
   const { allowed, penalty } = summary
   const shown = unit === 'ms' ? `${allowed / MICROS_PER_MS} ms` : `${allowed} bytes`
-  const less = penalty === 1 ? '' : `, a ${penalty === 2 ? 'half' : `${penalty}th`} because they overdo it`
+  const less =
+    penalty === 1 ? '' : `, a ${penalty === 2 ? 'half' : `${penalty}th`} because they overdo it`
   const message = `${what}, ${shown} a minute${less}; try again ${retryText(waitMs)}`
   return {
     code: BUDGET_EXCEEDED,

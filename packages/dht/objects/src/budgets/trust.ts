@@ -15,7 +15,10 @@ interface Origin {
  * The mark `isDeployed` for the request's code, if it is trusted. Exports have the mark as a handler name, so
  * code with a full list gets none.
  */
-export function trustOf({ request, options }: Origin, handlers: readonly string[]): Pick<Code, 'isDeployed'> {
+export function trustOf(
+  { request, options }: Origin,
+  handlers: readonly string[]
+): Pick<Code, 'isDeployed'> {
   return options.isPrivate === true && deploys(request) && handlers.length < HANDLERS
     ? { isDeployed: true }
     : {}

@@ -30,7 +30,10 @@ function entryStep(facts: EventFacts<PutRequest>): Step {
   const [{ supersedes, content }] = created.edits as [Edit & { readonly content: Content }]
   const updated = facts.outcomes[1]
   if (!updated?.ok)
-    return invoke(facts, content.code as Code, 'update', { state: content.state, incoming: update.value })
+    return invoke(facts, content.code as Code, 'update', {
+      state: content.state,
+      incoming: update.value
+    })
   if (updated.decision === 'refuse') return refused('onUpdate')
   return commitPut(facts, [{ supersedes, content: { ...content, state: updated.state } }])
 }

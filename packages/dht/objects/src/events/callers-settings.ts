@@ -1,7 +1,13 @@
 // Two properties of a state are settings for Halley: `replication` (own-replication.ts), and `source: 'public'` (get.ts). A handler such as
 // `Object.assign(this, incoming)` would let any caller choose them, and so end the object's life or read its code. So a setting is taken from a
 // caller's data only if the code assigns it by name.
-import { decodeBoxed, includesBytes, isPlainObject, PLAIN_VALUE_BYTES, parseStub } from '@halley/model'
+import {
+  decodeBoxed,
+  includesBytes,
+  isPlainObject,
+  PLAIN_VALUE_BYTES,
+  parseStub
+} from '@halley/model'
 import { type CommitStep, type EventFacts, propertiesOf, type Step } from '../step.ts'
 import { areEqual } from './replication-choice.ts'
 
@@ -12,7 +18,10 @@ const SETTINGS = ['replication', 'source'].map((name) => ({
 }))
 
 /** A failure if the event has copied a setting from the caller's data into the state of a single object. */
-export function refusedSetting({ edits }: CommitStep, { request, live }: EventFacts): Step | undefined {
+export function refusedSetting(
+  { edits }: CommitStep,
+  { request, live }: EventFacts
+): Step | undefined {
   const isUpdate = request.op === 'put' && request.code === undefined
   const data = isUpdate ? request.value : request.op === 'get' ? request.payload : undefined
   if (data === undefined) return undefined
@@ -25,7 +34,8 @@ export function refusedSetting({ edits }: CommitStep, { request, live }: EventFa
       if (setting === undefined || (name === 'source' && setting !== 'public')) continue
       if (live.some((version) => areEqual(propertiesOf(version)?.[name], setting))) continue
       // The code of an instance is a stub, which says nothing about the class.
-      if (parseStub(content.code.source) !== undefined || assignment.test(content.code.source)) continue
+      if (parseStub(content.code.source) !== undefined || assignment.test(content.code.source))
+        continue
       if (!hasProperty(decodeBoxed(data, 'the data', PLAIN_VALUE_BYTES), name, setting)) continue
       const message = `${name} is a setting of the object, and a caller's data cannot choose it; if callers may, write this.${name} = … in the handler`
       return { do: 'fail', failure: { code: 'VALUE_INVALID', message } }

@@ -35,7 +35,10 @@ import { upgrade } from './upgrade.ts'
 
 /** The versions that have yet to try their object's new code. */
 export function awaitingUpgrade({ rivalry }: EventFacts): readonly Replaced[] {
-  return rivalry?.replaced?.filter(({ version, successor }) => !hasFailedUpgrade(version, successor)) ?? []
+  return (
+    rivalry?.replaced?.filter(({ version, successor }) => !hasFailedUpgrade(version, successor)) ??
+    []
+  )
 }
 
 export function withCatchUp(facts: EventFacts, event: (facts: EventFacts) => Step): Step {
@@ -147,7 +150,8 @@ function withOtherVersions(facts: EventFacts, step: CommitStep, failures: readon
   const dropsCode = endedSiblings(facts.record, facts.now).some(
     ({ code, dot }) => code !== undefined && includesDot(superseded, dot)
   )
-  const unstored = deletes || ticks || dropsCode ? untouched.filter((one) => isUnstored(facts, one)) : []
+  const unstored =
+    deletes || ticks || dropsCode ? untouched.filter((one) => isUnstored(facts, one)) : []
   const written = step.edits.flatMap(({ content }) => (content?.kind === 'value' ? content : []))
   const orphans = step.edits.length === 0 ? [] : orphansOf(facts, [...untouched, ...written])
   const others = [

@@ -31,7 +31,11 @@ export interface Upgraded {
   readonly runs: number
 }
 
-const TRIAL = { isTrial: true, payload: encodeValue(TRIAL_PAYLOAD), incoming: encodeValue({}) } as const
+const TRIAL = {
+  isTrial: true,
+  payload: encodeValue(TRIAL_PAYLOAD),
+  incoming: encodeValue({})
+} as const
 
 /** @param from the index of the upgrade's first outcome */
 export function classUpgrade(
@@ -55,11 +59,18 @@ export function nextUpgradeRun(
   const hasFormer = formerCode !== undefined && isClass(formerCode)
   const [former, trial, upgrade] = hasFormer ? outcomes : [undefined, ...outcomes]
   // `runs` counts those of the new code.
-  const ended = (outcome: Outcome, runs: number): Upgraded => ({ outcome, runs: runs + Number(hasFormer) })
+  const ended = (outcome: Outcome, runs: number): Upgraded => ({
+    outcome,
+    runs: runs + Number(hasFormer)
+  })
 
   if (hasFormer && former === undefined) return { code: formerCode, parts: TRIAL }
   // The former code's trial ends the upgrade only if it failed for a temporary reason. Faulty or missing former code must not block its replacement.
-  if (former?.ok === false && isTransient(former.failure) && former.failure.details?.source !== 'gone')
+  if (
+    former?.ok === false &&
+    isTransient(former.failure) &&
+    former.failure.details?.source !== 'gone'
+  )
     return ended(former, 0)
   if (former?.ok && former.decision !== 'refuse' && formerCode && isSameCode(formerCode, code)) {
     // The state stays as it is, so the new code need not run at all.
@@ -80,9 +91,15 @@ export function nextUpgradeRun(
   const { state: renamedState, fields: formerFields } = renamed
   const incoming = stateToUpgrade({ ...version, state: renamedState }, former)
   // Stored code may report no fields. It then plans the upgrade itself.
-  if (fields === undefined) return upgrade === undefined ? { code, parts: { incoming } } : ended(upgrade, 2)
+  if (fields === undefined)
+    return upgrade === undefined ? { code, parts: { incoming } } : ended(upgrade, 2)
   const { [MIGRATIONS_FIELD]: _, ...previous } = propertiesOf(renamed) ?? {}
-  const { plan, removed } = planUpgrade(Object.keys(previous), formerCode?.removed, formerFields, fields)
+  const { plan, removed } = planUpgrade(
+    Object.keys(previous),
+    formerCode?.removed,
+    formerFields,
+    fields
+  )
   if (fields.failure !== undefined && plan.added.length > 0) {
     const message = `the new field ${plan.added[0]} has no initial value, because ${fields.failure}`
     return ended({ ok: false, failure: { code: 'HANDLER_THREW', message }, usage: trial.usage }, 1)
@@ -93,9 +110,15 @@ export function nextUpgradeRun(
   }
   const isRepeated = formerFields?.hasOnUpgrade && fields.hasOnUpgrade
   const checked = isRepeated
-    ? unlessReverting(renamed, upgrade, { declared: plan.fields, source: fields.upgradeSource ?? '' })
+    ? unlessReverting(renamed, upgrade, {
+        declared: plan.fields,
+        source: fields.upgradeSource ?? ''
+      })
     : upgrade
-  return ended(withEarlierProgress(incoming, checked.ok && removed ? { ...checked, removed } : checked), 2)
+  return ended(
+    withEarlierProgress(incoming, checked.ok && removed ? { ...checked, removed } : checked),
+    2
+  )
 }
 
 /**
@@ -104,7 +127,11 @@ export function nextUpgradeRun(
  */
 function isSameCode(former: Code, { source }: Pick<Code, 'source'>): boolean {
   const hash = parseStub(source)?.hash
-  return hash !== undefined && hash === parseStub(former.source)?.hash && !hasRunHandlers(former.handlers)
+  return (
+    hash !== undefined &&
+    hash === parseStub(former.source)?.hash &&
+    !hasRunHandlers(former.handlers)
+  )
 }
 
 export function isClass({ source }: Pick<Code, 'source'>): boolean {
@@ -117,7 +144,10 @@ export function isTransient({ code }: Failure): boolean {
 }
 
 /** The outcome without its effects, if it is that of a trial, or of an upgrade that was refused. The event continues after both. */
-export function withoutVoidEffects({ event, isTrial, local }: Invocation, outcome: Outcome): Outcome {
+export function withoutVoidEffects(
+  { event, isTrial, local }: Invocation,
+  outcome: Outcome
+): Outcome {
   if (!outcome.ok) return outcome
   const isRefused = event === 'upgrade' && outcome.decision === 'refuse'
   if (isTrial !== true && !isRefused) return outcome

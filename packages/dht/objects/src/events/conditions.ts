@@ -92,7 +92,8 @@ function isCurrent(facts: EventFacts, context: VersionVector): boolean {
 
 function failureWithVersions({ live }: EventFacts, what: string): Failure {
   const found = live.map(({ dot }) => showDot(dot)).join(', ')
-  const versions = live.length === 1 ? `it is version ${found}` : `it has the concurrent versions ${found}`
+  const versions =
+    live.length === 1 ? `it is version ${found}` : `it has the concurrent versions ${found}`
   return failure(`${what}: ${versions}`, { found })
 }
 
@@ -136,6 +137,9 @@ export function topicTakeover({ request }: EventFacts): Failure | undefined {
   return { code: 'REFUSED', message }
 }
 
-function mismatch(what: string, details: { readonly pin: string; readonly found?: string }): Failure {
+function mismatch(
+  what: string,
+  details: { readonly pin: string; readonly found?: string }
+): Failure {
   return { code: 'PIN_MISMATCH', message: `${what}, not ${details.pin}; nothing was run`, details }
 }

@@ -51,7 +51,9 @@ const STRANDED: Failure = {
 /** Whether the object's handlers have no one state to answer from. */
 export function isInConflict(facts: EventFacts): boolean {
   if (facts.record.siblings.length < 2) return false
-  return decidingVersions(facts).filter(({ code }) => code !== undefined).length > 1 || lacksWrite(facts)
+  return (
+    decidingVersions(facts).filter(({ code }) => code !== undefined).length > 1 || lacksWrite(facts)
+  )
 }
 
 /** Whether a handler has told its caller something of the state: it has replied, refused or thrown. */
@@ -86,7 +88,11 @@ export function withResolution(facts: EventFacts<PutRequest>): EventFacts<PutReq
   return { ...facts, live, made: new Map(facts.made).set(resolved, dots) }
 }
 
-function withUndeclaredOf(version: Sibling, merged: EncodedValue, types?: RecordDeclaration): EncodedValue {
+function withUndeclaredOf(
+  version: Sibling,
+  merged: EncodedValue,
+  types?: RecordDeclaration
+): EncodedValue {
   if (types === undefined) return merged
   const declared = Object.entries(propertiesOf({ state: merged }) ?? {}).filter(([name]) =>
     Object.hasOwn(types.fields, name)

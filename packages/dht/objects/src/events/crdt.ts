@@ -64,7 +64,8 @@ export function mergedStateParts(
   const own = { state: merged.state, writtenAt: Math.max(...versions.map(clientTimeOf)) }
   const { plain } = splitState(merged.state)
   const adjusted = adjust(plain, declaration)
-  const state = (adjusted !== plain && unlessInvalid(() => adjustedState(own, adjusted))) || merged.state
+  const state =
+    (adjusted !== plain && unlessInvalid(() => adjustedState(own, adjusted))) || merged.state
   // Two coordinators have run the same request or tick.
   const areTwins = versions.every(
     (one) => one.requests === last.requests && areSameBytes(plainStateOf(one), plainStateOf(last))
@@ -79,19 +80,30 @@ export function withRecordedChanges(
   outcome: Outcome,
   { stateBytes }: Pick<ObjectLimits, 'stateBytes'>
 ): Outcome {
-  if (!outcome.ok || outcome.decision === 'refuse' || !outcome.handlers.includes(CRDT_MARK)) return outcome
+  if (!outcome.ok || outcome.decision === 'refuse' || !outcome.handlers.includes(CRDT_MARK))
+    return outcome
   const { event, state, tracked } = invocation
   if (event === 'merge' && tracked === undefined) return failed(outcome, UNMERGEABLE)
   if (invocation.isInexact && outcome.isDefaultMerge) return { ...outcome, isConflict: true }
-  return withState(outcome, () => recorded(invocation, outcome), stateBytes, tracked?.state ?? state)
+  return withState(
+    outcome,
+    () => recorded(invocation, outcome),
+    stateBytes,
+    tracked?.state ?? state
+  )
 }
 
-function recorded({ key, event, state: given, tracked, time }: Invocation, outcome: Succeeded): EncodedValue {
+function recorded(
+  { key, event, state: given, tracked, time }: Invocation,
+  outcome: Succeeded
+): EncodedValue {
   const { state, stateChanged, declaration: declared, written } = outcome
   if (declared !== undefined) {
     const conformed = conformedState(declared, state)
     // The state of a load or an upgrade gets its bookkeeping once it is known which version it replaces.
-    return event === 'put' && !isOrdered(key) ? createdState(declared, conformed, given, time) : conformed
+    return event === 'put' && !isOrdered(key)
+      ? createdState(declared, conformed, given, time)
+      : conformed
   }
   if (tracked === undefined) return state
   if (!stateChanged) return tracked.state
@@ -104,7 +116,9 @@ export function withUpgradedFields(key: Key, version: Sibling, outcome: Outcome)
   if (!outcome.ok || outcome.decision === 'refuse' || isOrdered(key)) return outcome
   const { declaration, state } = outcome
   if (declaration === undefined) return outcome
-  return withState(outcome, () => upgradedState(declaration, dated(version), hasCrdtFields(version), state))
+  return withState(outcome, () =>
+    upgradedState(declaration, dated(version), hasCrdtFields(version), state)
+  )
 }
 
 /** @param before a state that is too large already may keep its size */
@@ -122,8 +136,12 @@ function withState(
     return failed(outcome, { code: error.code, message: error.message })
   }
   const used = state.length
-  const allowed = Math.min(Math.max(WITH_BOOKKEEPING * stateBytes, before?.length ?? 0), PLAIN_VALUE_BYTES)
-  if (used <= allowed) return { ...outcome, state, stateChanged: outcome.stateChanged && state !== before }
+  const allowed = Math.min(
+    Math.max(WITH_BOOKKEEPING * stateBytes, before?.length ?? 0),
+    PLAIN_VALUE_BYTES
+  )
+  if (used <= allowed)
+    return { ...outcome, state, stateChanged: outcome.stateChanged && state !== before }
   const message = `the state takes ${used} bytes with the bookkeeping of its crdt fields; at most ${allowed} are allowed`
   return failed(outcome, { code: 'STATE_TOO_LARGE', message, details: { used, allowed } })
 }

@@ -18,7 +18,15 @@ import {
 import { isCreator, notCreator } from '../creator.ts'
 import { contextAfter, deletion, dotsOf, newIncarnation, storedAs, tombstone } from '../edits.ts'
 import { hasSay, ignoredRefusers } from '../rivals.ts'
-import { type Answer, type EventFacts, handles, invoke, localChange, refused, type Step } from '../step.ts'
+import {
+  type Answer,
+  type EventFacts,
+  handles,
+  invoke,
+  localChange,
+  refused,
+  type Step
+} from '../step.ts'
 import { stateParts } from './crdt.ts'
 import { answerOf } from './put-commit.ts'
 
@@ -35,7 +43,8 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
     return { do: 'fail', failure: NOT_AN_OPERATOR }
   const covered = (isCovered: typeof hasSeen) =>
     live.filter(
-      (sibling) => context === undefined || storedAs(facts, sibling).some((one) => isCovered(context, one))
+      (sibling) =>
+        context === undefined || storedAs(facts, sibling).some((one) => isCovered(context, one))
     )
   // What only a tick has changed since goes too, because it must not outlive the deletion.
   const seen = covered(knowsWritesOf)
@@ -48,7 +57,10 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
   const asked = force ? [] : own
   const barred = asked.filter((sibling) => isBarred(facts, sibling))
   const foreign = barred.at(-1)
-  if (foreign !== undefined && own.every((sibling) => sibling.code === undefined || barred.includes(sibling)))
+  if (
+    foreign !== undefined &&
+    own.every((sibling) => sibling.code === undefined || barred.includes(sibling))
+  )
     return { do: 'fail', failure: notCreator(facts, foreign, live, 'delete') }
   const deciders = asked.filter((sibling) => handles(sibling, 'onDelete'))
   // A rival is an independently created object under the same key (../rivals.ts). If one of equal rank refuses or fails, it stays, and the others are deleted.
@@ -61,7 +73,10 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
   const next = deciders[outcomes.length]
   if (next?.code !== undefined) {
     const { payload } = request
-    return invoke(facts, next.code, 'delete', { ...stateParts(facts.key, next), ...(payload && { payload }) })
+    return invoke(facts, next.code, 'delete', {
+      ...stateParts(facts.key, next),
+      ...(payload && { payload })
+    })
   }
 
   const supersedes = targets.flatMap((sibling) => dotsOf(facts, sibling))
@@ -89,9 +104,12 @@ function isBarred(facts: EventFacts, version: Sibling): boolean {
 function editsOfAbsent(facts: EventFacts<DeleteRequest>): Edit[] {
   const { request, caller, record, now } = facts
   const [stranded] = facts.rivalry?.replaced ?? []
-  if (!(stranded || isRetry(caller)) || request.context !== undefined || isOrdered(request.key)) return []
+  if (!(stranded || isRetry(caller)) || request.context !== undefined || isOrdered(request.key))
+    return []
   const supersedes = stranded ? [stranded.successor.dot] : record.siblings.map(({ dot }) => dot)
   const last = stranded?.successor ?? record.siblings.at(-1)
   if (last !== undefined) return [deletion(facts, last, supersedes)]
-  return [{ supersedes, content: tombstone(now, { born: newIncarnation(facts), owner: caller.id }) }]
+  return [
+    { supersedes, content: tombstone(now, { born: newIncarnation(facts), owner: caller.id }) }
+  ]
 }

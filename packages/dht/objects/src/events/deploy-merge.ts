@@ -31,7 +31,11 @@ export function afterDeployMerge(
 
 function mayLackRoom({ record, caller, isHalfFull }: EventFacts, edits: readonly Edit[]): boolean {
   if (record.siblings.length < 2) return false
-  return isHalfFull?.(caller.id) || siblingsFull(record, edits) !== undefined || exceedsRecord(record, edits)
+  return (
+    isHalfFull?.(caller.id) ||
+    siblingsFull(record, edits) !== undefined ||
+    exceedsRecord(record, edits)
+  )
 }
 
 function withUpgraded(facts: EventFacts, edits: readonly Edit[]): EventFacts {
@@ -49,5 +53,11 @@ function editOf(facts: EventFacts, version: Sibling, edits: readonly Edit[]): Ed
   const supersedes = dotsOf(facts, version)
   const own = edits.find((edit) => supersedes.every((dot) => includesDot(edit.supersedes, dot)))
   const { dot: _, ...content } = version
-  return own ?? { supersedes, content, basis: { version, siblings: facts.record.siblings, isDeploy: true } }
+  return (
+    own ?? {
+      supersedes,
+      content,
+      basis: { version, siblings: facts.record.siblings, isDeploy: true }
+    }
+  )
 }

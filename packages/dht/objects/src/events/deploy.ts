@@ -67,7 +67,9 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
 
   const newCode = { ...code, handlers: loaded.handlers, ...trustOf(facts, loaded.handlers) }
-  const former = [...behind, ...live].filter((version) => isReplaced(version, live, newCode, request))
+  const former = [...behind, ...live].filter((version) =>
+    isReplaced(version, live, newCode, request)
+  )
   const upgrades: Succeeded[] = []
   const edits: Edit[] = []
   let at = 1
@@ -88,10 +90,15 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
     edits.push({
       supersedes: dotsOf(facts, version),
       basis: { version, siblings: facts.record.siblings, isDeploy: true },
-      content: asClaimed(request, contentOf(facts, version, outcome), latestOwnership(holders, version))
+      content: asClaimed(
+        request,
+        contentOf(facts, version, outcome),
+        latestOwnership(holders, version)
+      )
     })
   }
-  if (upgrades.some(({ decision }) => decision === 'refuse')) return { do: 'fail', failure: NOT_UPGRADED }
+  if (upgrades.some(({ decision }) => decision === 'refuse'))
+    return { do: 'fail', failure: NOT_UPGRADED }
   const decided = { ...facts, outcomes: [loaded, ...upgrades] }
   const commit = (final: readonly Edit[]): Step =>
     commitPut(decided, final, { ...localChange(decided), quorum: facts.quorum })
@@ -122,7 +129,10 @@ function endedHolders(facts: EventFacts<PutRequest>): Sibling[] {
 }
 
 /** The versions that an earlier deploy has not reached, or could not upgrade (catch-up.ts). */
-function leftBehind({ request, rivalry }: EventFacts<PutRequest>, holders: readonly Sibling[]): Sibling[] {
+function leftBehind(
+  { request, rivalry }: EventFacts<PutRequest>,
+  holders: readonly Sibling[]
+): Sibling[] {
   return (rivalry?.replaced ?? [])
     .filter(({ successor }) => holders.some(({ born }) => born === successor.born))
     .filter((replaced) => request.claim?.adopt === true || !needsAdoption(replaced))
@@ -162,7 +172,8 @@ function contentOf(
       handlers,
       ...trustOf(facts, handlers),
       ...defined({ removed }),
-      ...(!isOrdered(request.key) && deployerOf(facts, isSameCode ? version.code : undefined, handlers))
+      ...(!isOrdered(request.key) &&
+        deployerOf(facts, isSameCode ? version.code : undefined, handlers))
     },
     state,
     owner: caller.id,
@@ -176,7 +187,8 @@ function deployerOf(
   same: Code | undefined,
   handlers: readonly string[]
 ): Partial<Code> {
-  if (same !== undefined) return defined({ deployer: same.deployer, deployerClaims: same.deployerClaims })
+  if (same !== undefined)
+    return defined({ deployer: same.deployer, deployerClaims: same.deployerClaims })
   if (!handlers.includes('onUpgrade')) return {}
   const claims = caller.login?.claims
   const deployerClaims = claims && claims.length <= DEPLOYER_CLAIMS_BYTES ? claims : undefined
@@ -191,6 +203,7 @@ const OVER_PLAIN_VALUE: Failure = {
 
 const NOT_UPGRADED: Failure = {
   code: 'REFUSED',
-  message: 'the new code refused the state of the object: its onUpgrade returned null. Nothing was changed',
+  message:
+    'the new code refused the state of the object: its onUpgrade returned null. Nothing was changed',
   details: { handler: 'onUpgrade' }
 }

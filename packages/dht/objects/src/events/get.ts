@@ -176,12 +176,16 @@ function answerStep(
 function replyOf(facts: EventFacts, sibling: Sibling, ran: Succeeded | undefined): Mutable<Reply> {
   const value = ran === undefined ? sibling.state : (ran.reply ?? NOTHING)
   // If the handler returned nothing, a client with a reply token (capability) waits for a later event to call `comet.reply`.
-  const silent = ran !== undefined && ran.reply === undefined && facts.caller.capability !== undefined
-  const reply: Mutable<Reply> = silent ? { value, dot: sibling.dot, silent } : { value, dot: sibling.dot }
+  const silent =
+    ran !== undefined && ran.reply === undefined && facts.caller.capability !== undefined
+  const reply: Mutable<Reply> = silent
+    ? { value, dot: sibling.dot, silent }
+    : { value, dot: sibling.dot }
   if (sibling.ownership !== undefined) reply.ownedBy = sibling.ownership.key
   if (facts.record.siblings.length < 2) return reply
   const deciding = decidingVersions(facts)
-  if (sibling !== deciding.at(-1) && (!hasSay(facts, sibling) || areAllBlind(deciding))) reply.yields = true
+  if (sibling !== deciding.at(-1) && (!hasSay(facts, sibling) || areAllBlind(deciding)))
+    reply.yields = true
   if (lacksWrite(facts)) reply.isPartial = true
   return reply
 }
@@ -230,7 +234,9 @@ export function plainReply(request: GetRequest, { siblings }: ObjectRecord): Rep
   if (version?.kind !== 'value' || siblings.length > 1) return undefined
   if ((instance ?? mail ?? source ?? pin ?? ownedBy ?? ownCopy) !== undefined) return undefined
   const { code, expiresAt, ownership, quorum, state, dot } = version
-  return (code ?? expiresAt ?? ownership ?? quorum) === undefined ? { value: state, dot } : undefined
+  return (code ?? expiresAt ?? ownership ?? quorum) === undefined
+    ? { value: state, dot }
+    : undefined
 }
 
 /**

@@ -62,21 +62,29 @@ export function instanceStep(original: CallFacts, terms: InstanceTerms): Step {
   const facts = original.live.every(isInstance)
     ? original
     : { ...original, live: original.live.filter(isInstance) }
-  if (facts.live.length === 0 && original.live.length > 0) return { do: 'fail', failure: NOT_AN_INSTANCE }
+  if (facts.live.length === 0 && original.live.length > 0)
+    return { do: 'fail', failure: NOT_AN_INSTANCE }
   if (terms.mode === 'remove') return removeStep(facts, terms)
   return isBehind(facts.live, terms) ? catchUpStep(facts, terms) : methodStep(facts, terms)
 }
 
 function catchUpStep(facts: CallFacts, terms: InstanceTerms): Step {
   if (facts.live.length > 0)
-    return upgradeStep(facts, terms, (upgraded) => methodStep(upgraded, terms), terms.mode === 'upgrade')
+    return upgradeStep(
+      facts,
+      terms,
+      (upgraded) => methodStep(upgraded, terms),
+      terms.mode === 'upgrade'
+    )
   return terms.mode === 'upgrade' ? storeMergedStep(facts) : createStep(facts, terms)
 }
 
 /** Runs an event that is not a call. First upgrades the instance if this node's catalog of classes has a later version (`target`). */
 export function afterUpgrade(facts: EventFacts, event: (facts: EventFacts) => Step): Step {
   const { target, request } = facts
-  return target !== undefined && mayUpgrade(request) ? upgradeStep(facts, target, event) : event(facts)
+  return target !== undefined && mayUpgrade(request)
+    ? upgradeStep(facts, target, event)
+    : event(facts)
 }
 
 /**
@@ -131,7 +139,9 @@ function upgradeStep<C extends EventFacts>(
   isRequired = false
 ): Step {
   const { live } = facts
-  const older = live.filter((version) => isOlder(version, terms) && !keepsCode(version, facts.request))
+  const older = live.filter(
+    (version) => isOlder(version, terms) && !keepsCode(version, facts.request)
+  )
   if (older.length === 0) return event(facts)
   const made = new Map<Sibling, readonly Dot[]>()
   const after = [...live]
@@ -141,8 +151,13 @@ function upgradeStep<C extends EventFacts>(
     if ('next' in upgrade) return upgrade.next
     runs += upgrade.runs
     const outcome = withUpgradedFields(facts.key, version, upgrade.outcome)
-    const failure = outcome.ok ? (outcome.decision === 'refuse' ? NOT_UPGRADED : undefined) : outcome.failure
-    if (failure !== undefined && (isRequired || isTransient(failure))) return { do: 'fail', failure }
+    const failure = outcome.ok
+      ? outcome.decision === 'refuse'
+        ? NOT_UPGRADED
+        : undefined
+      : outcome.failure
+    if (failure !== undefined && (isRequired || isTransient(failure)))
+      return { do: 'fail', failure }
     if (failure !== undefined) continue
     const upgraded = upgradedVersion(facts, version, outcome as Succeeded, terms)
     after[live.indexOf(version)] = upgraded
@@ -150,7 +165,9 @@ function upgradeStep<C extends EventFacts>(
   }
   const step = nextStage(afterUpgrades(facts, after, made), runs, event)
   const [first] = made.keys()
-  return step.do === 'commit' && first !== undefined ? { ...step, upgradedState: first.state } : step
+  return step.do === 'commit' && first !== undefined
+    ? { ...step, upgradedState: first.state }
+    : step
 }
 
 function upgradedVersion(
@@ -170,20 +187,32 @@ function upgradedVersion(
 function methodStep(facts: CallFacts, terms: InstanceTerms): Step {
   if (facts.live.length < 2) return callStep(facts, terms)
   // The merge may end the instance's lifetime.
-  return afterMerge(facts, (merged) => (merged.live.length === 0 ? catchUpStep : callStep)(merged, terms))
+  return afterMerge(facts, (merged) =>
+    (merged.live.length === 0 ? catchUpStep : callStep)(merged, terms)
+  )
 }
 
 function callStep(facts: CallFacts, { mode }: InstanceTerms): Step {
   const { outcomes, request } = facts
-  if (isForWatcher(request) && outcomes.some((one) => one.ok && (hasSideEffects(one) || one.broadcasts))) {
+  if (
+    isForWatcher(request) &&
+    outcomes.some((one) => one.ok && (hasSideEffects(one) || one.broadcasts))
+  ) {
     const failure = isRead(request) ? READ_WRITES : METHOD_WRITES
     return { do: 'fail', failure, violation: failure }
   }
-  if (facts.caller.connection?.event === 'emit' && outcomes.some((one) => one.ok && hasSideEffects(one))) {
+  if (
+    facts.caller.connection?.event === 'emit' &&
+    outcomes.some((one) => one.ok && hasSideEffects(one))
+  ) {
     // A gateway checks a connection's access with a dry run of its join, and expects this failure (ordered/classes/src/rooms/access.ts). So that is not
     // logged as a violation.
     const [method] = decodeBoxed(request.payload as EncodedValue) as unknown[]
-    return { do: 'fail', failure: EMIT_WRITES, ...(method !== JOIN_METHOD && { violation: EMIT_WRITES }) }
+    return {
+      do: 'fail',
+      failure: EMIT_WRITES,
+      ...(method !== JOIN_METHOD && { violation: EMIT_WRITES })
+    }
   }
   // The mode `upgrade` has no method to run. It only stores what the earlier stages have made, upgraded or merged.
   if (mode === 'upgrade') return storeMergedStep(facts)
@@ -196,7 +225,9 @@ function callStep(facts: CallFacts, { mode }: InstanceTerms): Step {
 /** Deletes an instance of a removed class. A later version belongs to a new class of the same name, and is left alone. */
 function removeStep(facts: CallFacts, terms: InstanceTerms): Step {
   const { now, quorum } = facts
-  const live = facts.live.filter((version) => isOlder(version, { ...terms, version: terms.version + 1 }))
+  const live = facts.live.filter((version) =>
+    isOlder(version, { ...terms, version: terms.version + 1 })
+  )
   const supersedes = live.flatMap((version) => dotsOf(facts, version))
   const edits = live.slice(-1).map((version) => ({ supersedes, content: tombstone(now, version) }))
   return { do: 'commit', edits, quorum, answer: contextOnly }
@@ -227,7 +258,8 @@ const NOT_AN_OPERATOR: Failure = {
 
 const MAY_NOT_CREATE: Failure = {
   code: 'TOO_MANY_INSTANCES',
-  message: 'the call would create an instance, and this client has created too many lately; nothing was done'
+  message:
+    'the call would create an instance, and this client has created too many lately; nothing was done'
 }
 
 const METHOD_WRITES: Failure = {
@@ -263,12 +295,20 @@ export function bypassFailure(facts: EventFacts): Failure | undefined {
     if (live.some((version) => isInstance(version) && !isCreator(facts, version, live)))
       return NOT_AN_OPERATOR
   if (request.op === 'put' && parseStub(request.code) !== undefined)
-    return { code: 'CODE_INVALID', message: 'this is the code of an instance, which only a call can create' }
+    return {
+      code: 'CODE_INVALID',
+      message: 'this is the code of an instance, which only a call can create'
+    }
   if (request.op === 'put' && request.restored === undefined) {
     if (target !== undefined && live.length === 0 && !request.update) return KEY_OF_A_CLASS
-    if (request.code !== undefined && !deploys(request) && live.some(isInstance)) return KEY_OF_A_CLASS
+    if (request.code !== undefined && !deploys(request) && live.some(isInstance))
+      return KEY_OF_A_CLASS
   }
-  const isRaw = request.op === 'get' && request.payload !== undefined && request.instance === undefined
+  const isRaw =
+    request.op === 'get' && request.payload !== undefined && request.instance === undefined
   if (!isRaw || !live.some(isInstance)) return undefined
-  return { code: 'REFUSED', message: 'an instance of a class takes no payload; call one of its methods' }
+  return {
+    code: 'REFUSED',
+    message: 'an instance of a class takes no payload; call one of its methods'
+  }
 }

@@ -19,7 +19,8 @@ export function unlessReverting(
   const words = new Set(source.match(/#?[\p{ID_Continue}$]+/gu))
   const leftovers = new Map<string, string>()
   for (const [name, value] of before)
-    if (words.has(name) && !isDeclared.has(name) && after.get(name) === value) leftovers.set(value, name)
+    if (words.has(name) && !isDeclared.has(name) && after.get(name) === value)
+      leftovers.set(value, name)
   for (const [name, value] of after) {
     const leftover = leftovers.get(value)
     if (leftover === undefined || (before.get(name) ?? value) === value) continue
@@ -33,6 +34,9 @@ export function unlessReverting(
 function fieldsOf(version: Pick<Content, 'state'>): Map<string, string> {
   const fields = Object.entries(propertiesOf(version) ?? {})
   return new Map(
-    fields.map(([name, value]) => [name, encodeValue(value, name, Number.POSITIVE_INFINITY).toBase64()])
+    fields.map(([name, value]) => [
+      name,
+      encodeValue(value, name, Number.POSITIVE_INFINITY).toBase64()
+    ])
   )
 }

@@ -52,14 +52,21 @@ export function withChosenLifetime(
   return hasRival && latestExpiry([merged, chosen]) === merged.expiresAt ? merged : chosen
 }
 
-function chosenEnd(facts: EventFacts, merged: Sibling, members: readonly Sibling[]): number | undefined {
+function chosenEnd(
+  facts: EventFacts,
+  merged: Sibling,
+  members: readonly Sibling[]
+): number | undefined {
   const lifetime = lifetimeOf(merged)
   if (lifetime === undefined) return merged.expiresAt
   if (isAbsolute(lifetime)) return endOf(lifetime, facts.now)
   const alike = members.filter((member) => lifetimeOf(member) === lifetime)
-  if (alike.length > 0) return alike.length === members.length ? merged.expiresAt : ownEnd(facts, alike)
+  if (alike.length > 0)
+    return alike.length === members.length ? merged.expiresAt : ownEnd(facts, alike)
   const duration = unlessInvalid(() => durationBetween('lifetime', lifetime, 1, TTL_MS))
-  return duration === undefined ? merged.expiresAt : Math.min(merged.writtenAt, facts.now) + duration
+  return duration === undefined
+    ? merged.expiresAt
+    : Math.min(merged.writtenAt, facts.now) + duration
 }
 
 /** A write during a conflict stores the end of the longest sibling, whatever the state says. */
@@ -89,6 +96,10 @@ export function checkMergedLifetime({ event, time }: Invocation, outcome: Outcom
     return outcome
   } catch (error) {
     if (!(error instanceof ModelError)) throw error
-    return { ok: false, failure: { code: error.code, message: error.message }, usage: outcome.usage }
+    return {
+      ok: false,
+      failure: { code: error.code, message: error.message },
+      usage: outcome.usage
+    }
   }
 }

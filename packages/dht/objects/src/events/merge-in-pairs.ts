@@ -91,5 +91,9 @@ function withOwnTime(merged: Sibling): Sibling {
 
 function withVersion<S extends EventFacts>(facts: S, before: Sibling, after: Sibling): S {
   const made = new Map(facts.made).set(after, facts.made.get(before) ?? [])
-  return { ...facts, made, live: facts.live.map((version) => (version === before ? after : version)) }
+  return {
+    ...facts,
+    made,
+    live: facts.live.map((version) => (version === before ? after : version))
+  }
 }

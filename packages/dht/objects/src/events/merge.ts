@@ -28,7 +28,14 @@ import {
 import { dotsOf, isUnstored, storingEdit } from '../edits.ts'
 import type { MergedVersion, Outcome, Succeeded } from '../invocation.ts'
 import { decidingVersions, hasRivals, hasSay, partOf, withInheritedIdentity } from '../rivals.ts'
-import { contextOnly, type EventFacts, handles, invoke, type Step, unlessSiblingsFull } from '../step.ts'
+import {
+  contextOnly,
+  type EventFacts,
+  handles,
+  invoke,
+  type Step,
+  unlessSiblingsFull
+} from '../step.ts'
 import { deploys } from '../turn-request.ts'
 import { IN_CONFLICT } from './conflict.ts'
 import { mergedStateParts } from './crdt.ts'
@@ -104,7 +111,9 @@ function withMerged<S extends EventFacts>(facts: S, results: readonly MergeResul
 
 /** A merge may end the object's life. Only the merge in the background still sees that version, because it has to store it. */
 function withoutExpired<S extends EventFacts>(facts: S): S {
-  const live = facts.live.filter(({ expiresAt }) => expiresAt === undefined || expiresAt > facts.now)
+  const live = facts.live.filter(
+    ({ expiresAt }) => expiresAt === undefined || expiresAt > facts.now
+  )
   if (live.length === facts.live.length || facts.request.op === 'merge') return facts
   // The key of an expired object is free, whatever rivals it has.
   return live.some((version) => hasSay(facts, version))
@@ -120,7 +129,12 @@ export function storeMergedStep(facts: EventFacts): Step {
   const isNew = (version: Sibling): boolean =>
     facts.made.has(version) || (dotsOf(facts, version).length > 1 && isUnstored(facts, version))
   const edits = facts.live.filter(isNew).map((version) => storingEdit(facts, version))
-  return unlessSiblingsFull(facts, { do: 'commit', edits, quorum: facts.quorum, answer: contextOnly })
+  return unlessSiblingsFull(facts, {
+    do: 'commit',
+    edits,
+    quorum: facts.quorum,
+    answer: contextOnly
+  })
 }
 
 /** The outcomes of the merges that ran before the event's own handlers. */
@@ -133,7 +147,9 @@ export function mergedBy({ request, live, outcomes }: EventFacts): readonly Outc
 
 function groupsOf(live: readonly Sibling[], handler: string | undefined): readonly Group[] {
   if (live.length < 2) return []
-  return mergeGroups(handler === undefined ? live : live.filter((version) => handles(version, handler)))
+  return mergeGroups(
+    handler === undefined ? live : live.filter((version) => handles(version, handler))
+  )
 }
 
 /** The group without its outranked rivals, which give a merge only their states. If it has no other versions, they merge as equals. */
@@ -154,7 +170,12 @@ function invokeMerge(facts: EventFacts, group: Group): Step {
   const own = speakersOf(facts, group)
   const siblings = group.map((sibling): MergedVersion => {
     const [state, writtenAt] = [plainStateOf(sibling), timeOf(sibling, own)]
-    return { state, version: showDot(sibling.dot), writtenAt, ...(!own.includes(sibling) && { rival: true }) }
+    return {
+      state,
+      version: showDot(sibling.dot),
+      writtenAt,
+      ...(!own.includes(sibling) && { rival: true })
+    }
   })
   // As for a tick, the owner gets the message of a failure from an inspection.
   const isConfidential = latest.ownership !== undefined && handles(latest, 'onGet')
@@ -167,7 +188,10 @@ function invokeMerge(facts: EventFacts, group: Group): Step {
 function mergedVersion(facts: EventFacts, group: Group, outcome: Succeeded): Sibling {
   const members = speakersOf(facts, group)
   const writtenAt = Math.max(...members.map((version) => timeOf(version, members)))
-  const combined = { ...combine({ host: members.at(-1) as Sibling, members }, outcome.state), writtenAt }
+  const combined = {
+    ...combine({ host: members.at(-1) as Sibling, members }, outcome.state),
+    writtenAt
+  }
   const timed = withChosenTimers(facts, withRerunsDelayed(facts, combined, members), outcome)
   const merged = withChosenLifetime(facts, timed, members, members.length < group.length)
   return withInheritedIdentity(merged, group, facts)
@@ -182,17 +206,28 @@ function withRerunsDelayed({ now, options }: EventFacts, merged: Sibling, member
     !members.every(({ timers }) => timers?.some((timer) => timer.name === name && timer.due <= now))
   if (!merged.timers?.some(isRerun)) return merged
   const due = Math.floor(now) + options.timerLeastMs
-  return { ...merged, timers: merged.timers.map((timer) => (isRerun(timer) ? { ...timer, due } : timer)) }
+  return {
+    ...merged,
+    timers: merged.timers.map((timer) => (isRerun(timer) ? { ...timer, due } : timer))
+  }
 }
 
 /**
  * The homes take turns from a timer's due time on, so one that is long past would make all of them tick at once. It is raised to now, or to the time
  * of a timer that is overdue already. Two merges may then differ in that time, but they still count as one.
  */
-function withChosenTimers(facts: EventFacts, merged: Sibling, { timers: actions }: Succeeded): Sibling {
+function withChosenTimers(
+  facts: EventFacts,
+  merged: Sibling,
+  { timers: actions }: Succeeded
+): Sibling {
   if (actions === undefined) return merged
   const earliest = Math.min(Math.floor(facts.now), ...(merged.timers ?? []).map(({ due }) => due))
-  const withoutDelay = { key: facts.key, now: earliest, options: { ...facts.options, timerLeastMs: 0 } }
+  const withoutDelay = {
+    key: facts.key,
+    now: earliest,
+    options: { ...facts.options, timerLeastMs: 0 }
+  }
   const { timers } = applyTimerActions(merged.timers, actions, withoutDelay)
   const names = actions.map(({ name }) => name)
   return withTimersOfMerge(merged, timers, names)

@@ -1,7 +1,13 @@
 // Reads how far an instance is with its migrations (ordered/aso/src/guest/migrations.js). A node sees two things of them: a hidden field of the state with
 // their progress, and a timer.
 
-import { type EncodedValue, FieldReader, includesBytes, isPlainObject, type Timer } from '@halley/model'
+import {
+  type EncodedValue,
+  FieldReader,
+  includesBytes,
+  isPlainObject,
+  type Timer
+} from '@halley/model'
 
 export const MIGRATIONS_FIELD = '#halley:migrations'
 
@@ -21,7 +27,9 @@ export function migrationProgressOf(state: EncodedValue): MigrationProgress | un
   return isPlainObject(progress) ? (progress as MigrationProgress) : undefined
 }
 
-export function migrationTimerOf<T extends Pick<Timer, 'name'>>(timers: readonly T[] = []): T | undefined {
+export function migrationTimerOf<T extends Pick<Timer, 'name'>>(
+  timers: readonly T[] = []
+): T | undefined {
   return timers.find(({ name }) => name === MIGRATION_TIMER)
 }
 

@@ -13,11 +13,17 @@ import {
 } from './migration-progress.ts'
 
 /** The outcome of an event, with the progress that the instance had before it. Upgrades have `withEarlierProgress`. */
-export function withProgressKept({ event, source, state, timer }: Invocation, outcome: Outcome): Outcome {
+export function withProgressKept(
+  { event, source, state, timer }: Invocation,
+  outcome: Outcome
+): Outcome {
   if (!outcome.ok || state === undefined || event === 'upgrade') return outcome
   // The state that onUpdate leaves could have a progress from the put.
   const isUpdate = event === 'update'
-  if (!(isUpdate ? outcome.decision === 'keep' : hasSideEffects(outcome)) || parseStub(source) === undefined)
+  if (
+    !(isUpdate ? outcome.decision === 'keep' : hasSideEffects(outcome)) ||
+    parseStub(source) === undefined
+  )
     return outcome
   if (timer?.name === MIGRATION_TIMER) return withEarlierProgress(state, outcome)
   const before = migrationProgressOf(state)

@@ -75,7 +75,9 @@ export const NO_CALLS = unsupported(
   'cannot use comet.get, put, delete or lookup, because its event may still be discarded. Send a message with comet.send, read an instance of a class with comet.object, or let the client make the call'
 )
 
-export const SEVERAL_VERSIONS = unsupported('has one version, and the export has several. Merge them first')
+export const SEVERAL_VERSIONS = unsupported(
+  'has one version, and the export has several. Merge them first'
+)
 
 export const OWN_QUORUM = unsupported(
   "has the cluster's N copies and needs a majority of them. Leave out n, r and w"

@@ -25,7 +25,14 @@ import {
 } from '@halley/model'
 import { ownEdit } from '../edits.ts'
 import { allOf, type Invocation, type Outcome, type Succeeded } from '../invocation.ts'
-import { type CommitStep, contextOnly, type EventFacts, handles, invoke, type Step } from '../step.ts'
+import {
+  type CommitStep,
+  contextOnly,
+  type EventFacts,
+  handles,
+  invoke,
+  type Step
+} from '../step.ts'
 import { isDryRun, isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { callOf } from './runs.ts'
 
@@ -53,7 +60,8 @@ export function mailStep(facts: EventFacts<GetOrCall>, mail: Mail): Step {
   // An answer is dropped if its sender has no onAnswer, or has been deleted and created again: `born` is the id of its incarnation.
   if (event === 'answer' && (!hasHandler || version.born !== born))
     return { do: 'commit', edits: [], quorum, answer: contextOnly }
-  if (!hasHandler) return { do: 'fail', failure: noReceiver(bareKey(request.key), version !== undefined) }
+  if (!hasHandler)
+    return { do: 'fail', failure: noReceiver(bareKey(request.key), version !== undefined) }
   if (outcome === undefined && call !== undefined)
     return invoke(facts, version.code, 'get', { state: version.state, payload: call, isCall: true })
   if (outcome === undefined)
@@ -65,7 +73,12 @@ export function mailStep(facts: EventFacts<GetOrCall>, mail: Mail): Step {
   if (failure !== undefined) return { do: 'fail', failure }
   const edit = ownEdit(facts, version, outcome)
   const replies = value === undefined ? [] : [{ value, dot: version.dot }]
-  return { do: 'commit', edits: edit ? [edit] : [], quorum, answer: ({ context }) => ({ context, replies }) }
+  return {
+    do: 'commit',
+    edits: edit ? [edit] : [],
+    quorum,
+    answer: ({ context }) => ({ context, replies })
+  }
 }
 
 const NO_ANSWER_HANDLER: Failure = {
@@ -111,7 +124,9 @@ function sendsFailure(
 ): Failure | undefined {
   const { sends = [] } = outcome
   const sender = classOfSender(bareKey(key), parseStub(source) !== undefined)
-  const forbidden = sends.find(({ kind, to }) => kind === 'webhook' && !mayUse(destinations, to, sender))
+  const forbidden = sends.find(
+    ({ kind, to }) => kind === 'webhook' && !mayUse(destinations, to, sender)
+  )
   const isRun = sender !== undefined && hasRunHandlers(outcome.handlers)
   if (!isRun && sends.some(({ method }) => method.startsWith(RUN_CALL))) return ONLY_RUNS
   if (!isOrdered(key)) return ONLY_ORDERED

@@ -12,11 +12,20 @@ import { wouldMerge } from './merge.ts'
 export function ownCopyStep(facts: EventFacts<GetRequest>): Step {
   const { live, target, outcomes } = facts
   if (live.length === 0)
-    return unavailable('absent', 'this node has no live copy of the object; other nodes may have one')
+    return unavailable(
+      'absent',
+      'this node has no live copy of the object; other nodes may have one'
+    )
   if (wouldMerge(live) || (target !== undefined && isBehind(live, target)))
-    return unavailable('changes', 'this node’s copy has to be merged or upgraded first, which needs a quorum')
+    return unavailable(
+      'changes',
+      'this node’s copy has to be merged or upgraded first, which needs a quorum'
+    )
   if (outcomes.some((outcome) => outcome.ok && hasSideEffects(outcome)))
-    return unavailable('changes', 'the object’s onGet makes changes, which need a quorum; none was made')
+    return unavailable(
+      'changes',
+      'the object’s onGet makes changes, which need a quorum; none was made'
+    )
   return getStep(facts)
 }
 

@@ -72,7 +72,8 @@ function editWithReplication(edit: Edit, facts: EventFacts): Edit {
   if (before !== undefined && Buffer.compare(before.state, content.state) === 0) return edit
   const choice = choiceOf(content)
   if (choice === undefined) return edit
-  if (request.op === 'put' && request.code !== undefined && !isClass(content.code)) checkNames(choice, before)
+  if (request.op === 'put' && request.code !== undefined && !isClass(content.code))
+    checkNames(choice, before)
   // The version may have the quorum that a sibling has chosen since. A choice that the event has left alone must not undo that.
   const hasSibling = facts.live.some(
     (other) => !parents.includes(other) && before && areRelated(other, before)
@@ -112,7 +113,9 @@ function checkNames(choice: Choice, before: Sibling | undefined): void {
 }
 
 function ownQuorum({ n, r, w }: Choice, base: Quorum): Quorum | undefined {
-  return n === undefined && r === undefined && w === undefined ? undefined : parseQuorum({ n, r, w }, base)
+  return n === undefined && r === undefined && w === undefined
+    ? undefined
+    : parseQuorum({ n, r, w }, base)
 }
 
 function sameQuorumChoice(a: Choice, b: Choice | undefined): boolean {
@@ -121,7 +124,10 @@ function sameQuorumChoice(a: Choice, b: Choice | undefined): boolean {
 
 function checkN(quorum: Quorum | undefined, { replicasAtMost }: ObjectsOptions): void {
   if (quorum === undefined || quorum.n <= replicasAtMost) return
-  throw new ModelError('QUORUM_INVALID', `N is ${quorum.n}; this node allows at most ${replicasAtMost}`)
+  throw new ModelError(
+    'QUORUM_INVALID',
+    `N is ${quorum.n}; this node allows at most ${replicasAtMost}`
+  )
 }
 
 function expiryOf(
@@ -137,7 +143,9 @@ function expiryOf(
   // The handler may have begun with a merge of the parents, which keeps the lifetime of one, or with an upgrade, which may have chosen another.
   const before = basis?.version ?? parents.at(-1)
   const isSame =
-    before !== undefined && hasChosen(before) && parents.some((one) => one === before || hasChosen(one))
+    before !== undefined &&
+    hasChosen(before) &&
+    parents.some((one) => one === before || hasChosen(one))
   return isSame ? (before.expiresAt ?? content?.expiresAt) : end
 }
 
@@ -147,13 +155,22 @@ function endAt(lifetime: Value, { options, now }: EventFacts): Millis | undefine
   if (!isAbsolute(lifetime))
     return now + durationBetween('lifetime', lifetime, lifetimeLeastMs, lifetimeMostMs)
   const end = endOf(lifetime, now)
-  if (end !== undefined && end > now) durationBetween('lifetime', Math.ceil(end - now), 1, lifetimeMostMs)
+  if (end !== undefined && end > now)
+    durationBetween('lifetime', Math.ceil(end - now), 1, lifetimeMostMs)
   return end
 }
 
-function interval({ every }: Choice, { code, timers }: Content, facts: EventFacts): Pick<Content, 'timers'> {
+function interval(
+  { every }: Choice,
+  { code, timers }: Content,
+  facts: EventFacts
+): Pick<Content, 'timers'> {
   if (every === undefined || !code?.handlers.includes(SELECT_HANDLER)) return {}
   const ms = durationBetween('every', every, facts.options.selectLeastMs, Number.POSITIVE_INFINITY)
   if (timers?.find(({ name }) => name === SELECT_TIMER)?.every === ms) return {}
-  return applyTimerActions(timers, [{ type: 'set', name: SELECT_TIMER, every: ms, on: 'replica' }], facts)
+  return applyTimerActions(
+    timers,
+    [{ type: 'set', name: SELECT_TIMER, every: ms, on: 'replica' }],
+    facts
+  )
 }

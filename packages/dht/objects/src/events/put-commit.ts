@@ -31,7 +31,11 @@ import { firstTimers, SELECT_HANDLER } from './timers.ts'
  *
  * @param codeRun the outcome of running the new code, if the put has code
  */
-export function newVersion(facts: EventFacts<PutRequest>, state: EncodedValue, codeRun?: Succeeded): Content {
+export function newVersion(
+  facts: EventFacts<PutRequest>,
+  state: EncodedValue,
+  codeRun?: Succeeded
+): Content {
   const { request, now } = facts
   const stored = decidingVersions(facts)
   const expiresAt = request.keeps === 'lifetime' ? latestExpiry(stored) : request.expiresAt
@@ -46,7 +50,11 @@ export function newVersion(facts: EventFacts<PutRequest>, state: EncodedValue, c
     kind: 'value',
     ...(codeRun && {
       code: { ...codeOf(request), handlers: codeRun.handlers, ...trustOf(facts, codeRun.handlers) },
-      ...firstTimers({ source: request.code ?? '', handlers: codeRun.handlers }, codeRun.timers, facts)
+      ...firstTimers(
+        { source: request.code ?? '', handlers: codeRun.handlers },
+        codeRun.timers,
+        facts
+      )
     }),
     state,
     ...(quorum === undefined ? {} : { quorum }),
@@ -78,7 +86,11 @@ export function commitPut(
   const signed =
     request.signature === undefined ? {} : { signed: succeeded(outcomes[0])?.privileged === true }
   const answered = { ...signed, ...answerOf(outcomes) }
-  const answer: Answer = (record, dots) => ({ context: contextAfter(known, record, dots), dots, ...answered })
+  const answer: Answer = (record, dots) => ({
+    context: contextAfter(known, record, dots),
+    dots,
+    ...answered
+  })
   // If the new code chooses the nodes for its extra copies, that handler runs right after the commit.
   const selects =
     request.code !== undefined &&

@@ -34,7 +34,8 @@ export function putStep(facts: EventFacts<PutRequest>): Step {
   const { request, live } = facts
   if (live.length === 0) return createStep(facts)
   if (request.code !== undefined) return repeatedPutStep(facts)
-  if (decidingVersions(facts).some(({ code }) => code !== undefined)) return updateStep(withResolution(facts))
+  if (decidingVersions(facts).some(({ code }) => code !== undefined))
+    return updateStep(withResolution(facts))
   const content = newVersion(facts, plainValue(request))
   return commitPut(facts, [{ supersedes: supersededByValue(facts), content }])
 }
@@ -55,7 +56,8 @@ function createStep(facts: EventFacts<PutRequest>): Step {
   }
 
   const [outcome] = facts.outcomes
-  if (outcome === undefined) return invoke(facts, codeOf(request), 'put', defined({ state: request.value }))
+  if (outcome === undefined)
+    return invoke(facts, codeOf(request), 'put', defined({ state: request.value }))
   if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
   const invalid = handlersInvalid(outcome, request) ?? newCodeInvalid(request.code, outcome)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
@@ -75,7 +77,8 @@ function updateStep(given: EventFacts<PutRequest>): Step {
   if (request.expiresAt !== undefined) return { do: 'fail', failure: LIFETIME_OF_UPDATE }
 
   const facts = hasRivals(given) ? ignoringRefusalsOfRivals(given, withOnUpdate) : given
-  if (isInConflict(facts) && facts.outcomes.some(isAnswer)) return { do: 'fail', failure: IN_CONFLICT }
+  if (isInConflict(facts) && facts.outcomes.some(isAnswer))
+    return { do: 'fail', failure: IN_CONFLICT }
   for (const outcome of facts.outcomes) {
     if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
     if (outcome.decision === 'refuse') return refused('onUpdate')
@@ -86,7 +89,10 @@ function updateStep(given: EventFacts<PutRequest>): Step {
       ...stateParts(facts.key, next),
       incoming: plainValue(request)
     })
-  const runs = withOnUpdate.map((version, at) => ({ version, outcome: facts.outcomes[at] as Succeeded }))
+  const runs = withOnUpdate.map((version, at) => ({
+    version,
+    outcome: facts.outcomes[at] as Succeeded
+  }))
   return commitPut(facts, editsOfUpdate(facts, runs))
 }
 
@@ -116,19 +122,27 @@ function ignoringRefusalsOfRivals(
 const UNCHANGED = { stateChanged: false, localChanged: false, deleteSelf: false, handlers: [] }
 
 /** A failure if the code has too many handlers, or one whose name is too long. */
-export function handlersInvalid({ handlers }: Succeeded, { claim }: PutRequest): Failure | undefined {
+export function handlersInvalid(
+  { handlers }: Succeeded,
+  { claim }: PutRequest
+): Failure | undefined {
   // Owned code needs room for its own mark, and for that of deployed code.
   const most = claim === undefined ? HANDLERS : HANDLERS - 2
   const tooLong = handlers.find((name) => name.length > HANDLER_CHARACTERS)
   if (handlers.length <= most && tooLong === undefined) return undefined
   const what =
-    tooLong === undefined ? `${handlers.length} handlers` : `a handler named "${tooLong.slice(0, 80)}…"`
+    tooLong === undefined
+      ? `${handlers.length} handlers`
+      : `a handler named "${tooLong.slice(0, 80)}…"`
   const message = `the code defines ${what}; at most ${most} methods may be named on…, with at most ${HANDLER_CHARACTERS} characters each`
   return { code: 'CODE_INVALID', message }
 }
 
 /** A failure for the mistakes that only code which is already stored may have. */
-export function newCodeInvalid(source: string, { handlers, missingType }: Succeeded): Failure | undefined {
+export function newCodeInvalid(
+  source: string,
+  { handlers, missingType }: Succeeded
+): Failure | undefined {
   return misspeltCode(source, handlers) ?? missingType
 }
 
@@ -144,7 +158,8 @@ const NOTHING_THERE: Failure = {
 
 /** A failure if onPut has asked for a deletion, which a creation would ignore. */
 export function checkCreation({ event }: Invocation, outcome: Outcome): Outcome {
-  const isDeleted = event === 'put' && outcome.ok && outcome.decision === 'keep' && outcome.deleteSelf
+  const isDeleted =
+    event === 'put' && outcome.ok && outcome.decision === 'keep' && outcome.deleteSelf
   return isDeleted ? { ok: false, failure: DELETED_AT_CREATION, usage: outcome.usage } : outcome
 }
 

@@ -15,7 +15,9 @@ export function initialOf({
   caller: { user }
 }: EventFacts<PutRequest>): Pick<Sibling, 'initial'> {
   if (value === undefined && user === undefined) return {}
-  return { initial: sha256(JSON.stringify([value && sha256(value), user])).slice(0, INITIAL_DIGITS) }
+  return {
+    initial: sha256(JSON.stringify([value && sha256(value), user])).slice(0, INITIAL_DIGITS)
+  }
 }
 
 export function repeatedPutStep(facts: EventFacts<PutRequest>): Step {
@@ -33,7 +35,8 @@ export function repetitionRefusal(facts: EventFacts<PutRequest>): Failure | unde
   const isSameCode =
     version.code.source === code && (signature ?? version.code.signature) === version.code.signature
   const { ownership } = version
-  if (!isSameCode) return ownership ? notOwner(ownership, 'change the code, by a deploy') : OVER_CODE
+  if (!isSameCode)
+    return ownership ? notOwner(ownership, 'change the code, by a deploy') : OVER_CODE
   if (claim !== undefined && (claim.key !== ownership?.key || claim.handTo !== ownership.handTo))
     return OF_ANOTHER_CREATOR
   if (value !== undefined && !isCreator(facts, version, versions)) return OF_ANOTHER_CREATOR
@@ -44,7 +47,8 @@ export function repetitionRefusal(facts: EventFacts<PutRequest>): Failure | unde
 
 const OVER_VALUE: Failure = {
   code: 'REFUSED',
-  message: 'a put of code only creates an object, and the key holds a plain value. Delete that first'
+  message:
+    'a put of code only creates an object, and the key holds a plain value. Delete that first'
 }
 
 const OVER_CODE: Failure = {

@@ -57,7 +57,8 @@ export function endOf(lifetime: Choice | null, now: Millis): Millis | undefined 
   if (lifetime === null) return undefined
   const { at } = lifetime
   const end = typeof at === 'number' ? Math.round(at) : timeOfDate(at)
-  if (end !== undefined && Number.isSafeInteger(end) && end >= 0) return Math.max(end, Math.floor(now))
+  if (end !== undefined && Number.isSafeInteger(end) && end >= 0)
+    return Math.max(end, Math.floor(now))
   const message = `${PROPERTY}.lifetime.at must be a Date, or a number of milliseconds since 1970. For no end, set the lifetime to null`
   throw new ModelError('DURATION_INVALID', message)
 }

@@ -55,11 +55,14 @@ export function restoreStep(facts: EventFacts<PutRequest>, { siblings }: ObjectR
   // An owner's signature does not cover the state, so a stranger could pass off its own under a free key.
   const isGuarded =
     [...live, ...siblings].some(hasOwner) ||
-    live.some((version) => version.code && (isInstance(version) || !isCreator(facts, version, live)))
+    live.some(
+      (version) => version.code && (isInstance(version) || !isCreator(facts, version, live))
+    )
   if (facts.stranger && isGuarded) return { do: 'fail', failure: GUARDED }
   const replaced = record.siblings.map(({ dot }) => dot)
   const born = newIncarnation(facts)
-  const versions = siblings.length === 1 ? siblings.map((version) => asNewWrite(facts, version)) : siblings
+  const versions =
+    siblings.length === 1 ? siblings.map((version) => asNewWrite(facts, version)) : siblings
   const edits: Edit[] = versions.map(({ dot: _, ...content }, at) => ({
     supersedes: at === 0 ? replaced : [],
     content: { ...content, owner: content.owner ?? caller.id, born, writtenAt: now }
@@ -69,14 +72,17 @@ export function restoreStep(facts: EventFacts<PutRequest>, { siblings }: ObjectR
     edits,
     ...(replaced.length === 0 ? {} : { local: null }),
     quorum: facts.request.quorum ?? facts.quorum,
-    ...(siblings.some(({ code }) => code?.handlers.includes(SELECT_HANDLER)) ? { selects: true } : {}),
+    ...(siblings.some(({ code }) => code?.handlers.includes(SELECT_HANDLER))
+      ? { selects: true }
+      : {}),
     answer: (after, dots) => ({ context: contextAfter(EMPTY_VECTOR, after, dots), dots })
   }
 }
 
 function asNewWrite({ key, record, now }: EventFacts, version: Sibling): Sibling {
   if (isOrdered(key)) return version
-  if (!hasCrdtFields(version)) return version.code === undefined ? { ...version, isBlind: true } : version
+  if (!hasCrdtFields(version))
+    return version.code === undefined ? { ...version, isBlind: true } : version
   const replaced = record.siblings.filter(hasCrdtFields).map(({ state }) => state)
   const state = restoredState(version.state, replaced, now)
   return state.length <= PLAIN_VALUE_BYTES ? { ...version, state } : version

@@ -10,7 +10,14 @@
 // - A put with a context may write a plain value over nothing or over a plain value. That runs no handler, so any home may coordinate it (Dynamo, section
 //   4.5).
 
-import { isGetOrCall, type NodeId, ownQuorum, REPLICAS, type ReadObject, type Sibling } from '@halley/model'
+import {
+  isGetOrCall,
+  type NodeId,
+  ownQuorum,
+  REPLICAS,
+  type ReadObject,
+  type Sibling
+} from '@halley/model'
 import { hasSideEffects, LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
 import type { EventFacts } from '../step.ts'
 import { isForWatcher, type TurnRequest } from '../turn-request.ts'
@@ -45,7 +52,10 @@ export function shouldDecline(
   if (live.length === 0 && !isHome && list.length >= REPLICAS) return true
   if (request.op === 'get' && needsNoHandler(request, live)) return false
   const mayRun = isForWatcher(request) || isHome
-  return !mayRun || (request.op === 'put' ? live.some(({ code }) => code !== undefined) : wouldMerge(live))
+  return (
+    !mayRun ||
+    (request.op === 'put' ? live.some(({ code }) => code !== undefined) : wouldMerge(live))
+  )
 }
 
 /** The outcome, or a refusal if only the coordinator may run such a handler. */
@@ -56,7 +66,12 @@ export function enforceRestriction(request: TurnRequest, outcome: Outcome): Outc
     : outcome.failure.code === LOCAL_WITHHELD
   if (!isDeclined) return outcome
   const { usage, micros } = outcome
-  return { ok: false, failure: DECLINED.failure, usage, ...(micros === undefined ? {} : { micros }) }
+  return {
+    ok: false,
+    failure: DECLINED.failure,
+    usage,
+    ...(micros === undefined ? {} : { micros })
+  }
 }
 
 /** Whether a handler may call other nodes here. */

@@ -54,8 +54,13 @@ export function callOf({ event, argument }: Mail): EncodedValue | undefined {
   // A quick search for the prefix avoids decoding other messages.
   if (event !== 'message' || !includesBytes(argument, RUN_CALL_BYTES)) return undefined
   const message = decodeBoxed(argument, 'the message', PLAIN_VALUE_BYTES)
-  const { class: sender, method, args } = isPlainObject(message) ? message : ({} as Record<string, unknown>)
+  const {
+    class: sender,
+    method,
+    args
+  } = isPlainObject(message) ? message : ({} as Record<string, unknown>)
   // `class` is the sender's class. A message without one comes from a single object, and so not from a run.
-  if (sender === undefined || typeof method !== 'string' || !method.startsWith(RUN_CALL)) return undefined
+  if (sender === undefined || typeof method !== 'string' || !method.startsWith(RUN_CALL))
+    return undefined
   return Array.isArray(args) ? encodeValue([method.slice(RUN_CALL.length), ...args]) : undefined
 }

@@ -23,7 +23,14 @@ export function selectStep(facts: EventFacts<SelectRequest>): Step {
   if (outcome?.ok === false) return { do: 'fail', failure: outcome.failure }
   const nodes = outcome === undefined ? [] : (returned(outcome) as readonly Value[])
   const chosen = new Set(nodes.map((node) => idOf(node) as NodeId))
-  return { do: 'commit', edits: [], ...localChange(facts), quorum, chosen: [...chosen], answer: contextOnly }
+  return {
+    do: 'commit',
+    edits: [],
+    ...localChange(facts),
+    quorum,
+    chosen: [...chosen],
+    answer: contextOnly
+  }
 }
 
 /** A failure if the handler changed the object, or returned anything but neighbors that it was given. */

@@ -146,9 +146,13 @@ function contentAfter(
   if (tooManyTimers !== undefined)
     return { content: afterFailedTick(version, tick, tooManyTimers, now), violation: tooManyTimers }
   // Repeating timers are left out, because one side may make up for several of the other's ticks in one.
-  const isOneShot = version.timers?.some(({ name, every }) => name === tick.name && every === undefined)
+  const isOneShot = version.timers?.some(
+    ({ name, every }) => name === tick.name && every === undefined
+  )
   const noted = isOneShot &&
-    !isOrdered(facts.key) && { requests: digestOfRequests([version.requests, `${tick.due} ${tick.name}`]) }
+    !isOrdered(facts.key) && {
+      requests: digestOfRequests([version.requests, `${tick.due} ${tick.name}`])
+    }
   const state = outcome.stateChanged ? { state: outcome.state, writtenAt: now, ...noted } : {}
   return { content: { ...contentWithoutTimers(version, tick), ...schedule, ...state } }
 }
@@ -210,9 +214,11 @@ function failureToKeep(
 function replicaStep(facts: EventFacts<TickRequest>): Step {
   const { live, now, ticks, outcomes, local, caller } = facts
   const id = `${caller.id}\n${facts.request.key}`
-  const next = (timer: Timer) => (timer.on === 'replica' ? nextAtReplica(id, live, timer, ticks) : undefined)
+  const next = (timer: Timer) =>
+    timer.on === 'replica' ? nextAtReplica(id, live, timer, ticks) : undefined
   const overdue = mostOverdue(facts, next)
-  if (overdue === undefined) return { do: 'commit', edits: [], quorum: facts.quorum, answer: contextOnly }
+  if (overdue === undefined)
+    return { do: 'commit', edits: [], quorum: facts.quorum, answer: contextOnly }
   const { timer, version } = overdue
   const due = dueAtReplica(id, timer, ticks.get(timer.name)) as number
   const fullTick = tickOf({ ...timer, due }, now)
@@ -222,7 +228,8 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
   const [outcome] = outcomes
   // The timer of selectReplicas runs no onTimer. Its tick is committed, and `selects` makes selectReplicas run afterwards.
   const selects = timer.name === SELECT_TIMER && handles(version, SELECT_HANDLER)
-  if (outcome === undefined && !selects && takesTick(version, timer)) return invokeTick(facts, version, tick)
+  if (outcome === undefined && !selects && takesTick(version, timer))
+    return invokeTick(facts, version, tick)
 
   const step: CommitStep = {
     do: 'commit',
@@ -287,7 +294,9 @@ function mostOverdue(
 
 /** This replica's record of the ticks that it has run, with the new entry, and without the entries of timers that no longer exist. */
 function ticksAfter({ live, ticks }: EventFacts, entry: string, time: number): Ticks {
-  const names = new Set(scheduleOf(live).flatMap(({ timer }) => [timer.name, retryName(live, timer.name)]))
+  const names = new Set(
+    scheduleOf(live).flatMap(({ timer }) => [timer.name, retryName(live, timer.name)])
+  )
   return new Map([...ticks, [entry, time] as const].filter(([known]) => names.has(known)))
 }
 

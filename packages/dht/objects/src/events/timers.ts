@@ -42,7 +42,8 @@ export function applyTimerActions(
   actions: readonly TimerAction[] | undefined,
   timerContext: TimerFacts
 ): Pick<Content, 'timers'> {
-  const setsOwn = actions?.some(({ type, name }) => type === 'set' && name !== SELECT_TIMER) === true
+  const setsOwn =
+    actions?.some(({ type, name }) => type === 'set' && name !== SELECT_TIMER) === true
   const kept = (timers ?? []).filter(({ given: isDefault }) => !(setsOwn && isDefault))
   const byName = new Map(kept.map((timer) => [timer.name, timer]))
   for (const action of actions ?? []) {
@@ -59,7 +60,9 @@ type Program = Pick<Code, 'source' | 'handlers'>
  * setTimer anywhere in its text chooses its own times, and so does every instance of a class.
  */
 export function getsDefaultTimer({ source, handlers }: Program): boolean {
-  return handlers.includes('onTimer') && !/\bsetTimer\b/.test(source) && parseStub(source) === undefined
+  return (
+    handlers.includes('onTimer') && !/\bsetTimer\b/.test(source) && parseStub(source) === undefined
+  )
 }
 
 /** The timers of a new object. @param actions what its onPut has set and cleared */
@@ -90,11 +93,15 @@ export function upgradedTimers(
   const ticks = getsDefaultTimer(code)
   const canRun = ({ name, given: isDefault }: Timer): boolean => {
     if (name === SELECT_TIMER) return selects
-    return isDefault ? ticks : code.handlers.includes('onTimer') || parseStub(code.source) !== undefined
+    return isDefault
+      ? ticks
+      : code.handlers.includes('onTimer') || parseStub(code.source) !== undefined
   }
   const timers = (former.timers ?? [])
     .filter(canRun)
-    .map((timer) => (timer.failures ? { ...timer, due: Math.min(timer.due, Math.floor(now)) } : timer))
+    .map((timer) =>
+      timer.failures ? { ...timer, due: Math.min(timer.due, Math.floor(now)) } : timer
+    )
   const periodic = (name: string, every: Millis, on: Timer['on']): Timer =>
     timerOf({ type: 'set', name, every, on }, timerContext)
   const hasTimers = timers.some(({ name }) => name !== SELECT_TIMER)
@@ -106,7 +113,10 @@ export function upgradedTimers(
 }
 
 /** The timers after a tick of one of them has run. */
-export function advance(timers: readonly Timer[] | undefined, { name, due, missed }: Tick): readonly Timer[] {
+export function advance(
+  timers: readonly Timer[] | undefined,
+  { name, due, missed }: Tick
+): readonly Timer[] {
   return (timers ?? []).flatMap((timer): Timer[] => {
     if (timer.name !== name) return [timer]
     const { failures: _, scheduled: __, ...rest } = timer
@@ -116,7 +126,11 @@ export function advance(timers: readonly Timer[] | undefined, { name, due, misse
 }
 
 /** The timers after a tick of one of them has failed. It is retried until it succeeds, because a deploy may fix the code. */
-export function afterFailure(timers: readonly Timer[] = [], tick: Tick, now: Millis): readonly Timer[] {
+export function afterFailure(
+  timers: readonly Timer[] = [],
+  tick: Tick,
+  now: Millis
+): readonly Timer[] {
   const timer = timers.find(({ name }) => name === tick.name) as Timer
   const { every, failures = 0 } = timer
   const due = Math.round(now + retryPauseMs(backoffMs(failures, RETRY_MS)))
@@ -172,14 +186,20 @@ export function checkTimers(
 
 /** Whether the object is a room with connections: it had some before the handler ran, or the handler has added one. */
 function hasConnections({ attachments }: Invocation, { attached = [] }: Succeeded): boolean {
-  const hasJoined = attached.some(([name, value]) => value !== null && name.startsWith(CONNECTIONS_TABLE))
+  const hasJoined = attached.some(
+    ([name, value]) => value !== null && name.startsWith(CONNECTIONS_TABLE)
+  )
   return hasJoined || (attachments?.totals(CONNECTIONS_TABLE).count ?? 0) > 0
 }
 
 /** Lets a room's timer be due after 100 ms, because the loop of a game needs more than one tick a second. */
 function asInRoom(action: TimerAction): TimerAction {
   if (action.type !== 'set' || action.at !== undefined) return action
-  return { ...action, after: Math.max(action.after ?? action.every ?? 0, TIMER_EVERY_MS), isExact: true }
+  return {
+    ...action,
+    after: Math.max(action.after ?? action.every ?? 0, TIMER_EVERY_MS),
+    isExact: true
+  }
 }
 
 /** A failure if these are too many timers for one version. */
@@ -190,7 +210,9 @@ export function timersFull(timers: readonly unknown[] | undefined): Failure | un
 }
 
 export function sorted(timers: readonly Timer[]): Pick<Content, 'timers'> {
-  return timers.length === 0 ? {} : { timers: timers.toSorted((a, b) => (a.name < b.name ? -1 : 1)) }
+  return timers.length === 0
+    ? {}
+    : { timers: timers.toSorted((a, b) => (a.name < b.name ? -1 : 1)) }
 }
 
 // A timer with on: 'replica' gets no jitter here: each replica adds its own.

@@ -84,11 +84,15 @@ export function upgradeInput(
   { hasOnUpgrade }: ClassFields
 ): EncodedValue {
   const values = Object.entries(decodeValue(initial, 'the state', PLAIN_VALUE_BYTES) ?? {})
-  const fresh = Object.fromEntries(values.filter(([field]) => [...added, ...unkept].includes(field)))
+  const fresh = Object.fromEntries(
+    values.filter(([field]) => [...added, ...unkept].includes(field))
+  )
   const encoded = (state: object) => encodeValue(state, 'the state', Number.POSITIVE_INFINITY)
   const both = hasOnUpgrade ? encoded({ ...previous, ...fresh }) : undefined
   // The sandbox accepts no larger state. The handler then has to make the copy.
-  return both !== undefined && both.length <= HIGHEST_OBJECT_LIMITS.stateBytes ? both : encoded(fresh)
+  return both !== undefined && both.length <= HIGHEST_OBJECT_LIMITS.stateBytes
+    ? both
+    : encoded(fresh)
 }
 
 /** The name without the `#` or `_` that marks it as private. */
@@ -98,7 +102,10 @@ const bare = (field: string): string => field.replace(/^[#_]/, '')
  * The fields that have only changed their visibility, as from `count` to `#count` or `_count`. They keep their values. A value moves to one
  * name only: the last of `next` that fits.
  */
-export function renamedFields(former: readonly string[], next: readonly string[]): UpgradePlan['renamed'] {
+export function renamedFields(
+  former: readonly string[],
+  next: readonly string[]
+): UpgradePlan['renamed'] {
   const only = (these: readonly string[], others: readonly string[]) =>
     new Map(these.filter((field) => !others.includes(field)).map((field) => [bare(field), field]))
   const gone = only(former, next)
@@ -137,7 +144,9 @@ export function planUpgrade(
     (field) => stored.includes(field) && !renamed.some(([from]) => from === field)
   )
   const newSetters = setters.filter((name) => !formerSetters.includes(name))
-  renamed.push(...renamedFields(left, [...fields, ...newSetters]).filter(([, to]) => newSetters.includes(to)))
+  renamed.push(
+    ...renamedFields(left, [...fields, ...newSetters]).filter(([, to]) => newSetters.includes(to))
+  )
   const goneSetters = formerSetters.filter((name) => !setters.includes(name)).map(bare)
   const plan: UpgradePlan = { fields, added: [], renamed, lost: [], converted: [], unkept: [] }
   // A field that leaves the class may hold the value of one that returns. Example: an onUpgrade moved `name` to `title`, and this upgrade rolls that back.
@@ -162,15 +171,22 @@ export function planUpgrade(
   //   otherwise                                           `added`
   for (const field of next.valued) {
     const isPresent =
-      formerFields.includes(field) || stored.includes(field) || renamed.some(([, to]) => to === field)
+      formerFields.includes(field) ||
+      stored.includes(field) ||
+      renamed.some(([, to]) => to === field)
     // The name under which the field may have been removed earlier.
-    const was = (isPresent ? undefined : namesOf(field).find((name) => hadValues.has(name))) ?? field
+    const was =
+      (isPresent ? undefined : namesOf(field).find((name) => hadValues.has(name))) ?? field
     if (was !== field && stored.includes(was)) renamed.push([was, field])
     // Undefined if the field was never removed.
     const hadValue = hadValues.get(was)
     hadValues.delete(was)
     // The field keeps its value, or stays used up.
-    if (stored.includes(field) || former?.valued.includes(field) || renamed.some(([, to]) => to === field))
+    if (
+      stored.includes(field) ||
+      former?.valued.includes(field) ||
+      renamed.some(([, to]) => to === field)
+    )
       continue
     const isOptional = next.optional.includes(field)
     // Undefined if the former version is unknown.
@@ -190,7 +206,9 @@ export function planUpgrade(
     const name = moved.get(field) ?? field
     if (!next.valued.includes(name)) hadValues.set(name, stored.includes(field))
   }
-  const remembered = Array.from(hadValues, ([name, hadValue]) => ({ name, hadValue })).slice(-REMOVED_FIELDS)
+  const remembered = Array.from(hadValues, ([name, hadValue]) => ({ name, hadValue })).slice(
+    -REMOVED_FIELDS
+  )
   const isEmpty = remembered.length === 0 && removed?.filter === undefined
   return { plan, removed: isEmpty ? undefined : { ...removed, fields: remembered } }
 }

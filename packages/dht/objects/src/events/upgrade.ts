@@ -43,13 +43,19 @@ export function upgrade(
   if (types?.ok === false) return { outcome: types, runs: loads }
   const outcome = facts.outcomes[at + loads]
   if (outcome !== undefined) return { outcome, runs: loads + 1 }
-  const state = orFailure(() => renamedState(plain, declarationOfVersion(version), types?.declaration))
-  if ('code' in state) return { outcome: { ok: false, failure: state, usage: NO_USAGE }, runs: loads }
+  const state = orFailure(() =>
+    renamedState(plain, declarationOfVersion(version), types?.declaration)
+  )
+  if ('code' in state)
+    return { outcome: { ok: false, failure: state, usage: NO_USAGE }, runs: loads }
   const hasProperties = propertiesOf({ state }) !== undefined
   // The sandbox lays `state` over the code's initial data, so `this` begins as it would without an onUpgrade.
   if (code.handlers.includes('onUpgrade') && !isSameCode)
-    return { next: invoke(facts, code, 'upgrade', { incoming: state, ...(hasProperties && { state }) }) }
-  if (former === undefined && !hasProperties) return { next: { do: 'fail', failure: STATE_NOT_AN_OBJECT } }
+    return {
+      next: invoke(facts, code, 'upgrade', { incoming: state, ...(hasProperties && { state }) })
+    }
+  if (former === undefined && !hasProperties)
+    return { next: { do: 'fail', failure: STATE_NOT_AN_OBJECT } }
   return { next: invoke(facts, code, 'load', { state }) }
 }
 

@@ -35,7 +35,8 @@ export class Accounting {
     const spender = spenderOf(facts, invocation)
     const sender = mayChargeSender(turn) ? senderOf(turn, spender) : undefined
     const failure = this.spending.refusal(spender, turn.trigger as Trigger, this.#now(), sender)
-    const appliesToAllSenders = failure?.code === BUDGET_EXCEEDED && failure.details?.payer === undefined
+    const appliesToAllSenders =
+      failure?.code === BUDGET_EXCEEDED && failure.details?.payer === undefined
     if (appliesToAllSenders) this.refusals.note(facts, spender.owner, failure, this.#now())
     return failure
   }
@@ -67,7 +68,12 @@ export class Accounting {
   settle(turn: Turn, hasWritten: boolean): void {
     if (turn.unpaid === undefined) return
     for (const { spender, trigger, price } of turn.unpaid)
-      this.spending.charge(hasWritten ? spender : senderOf(turn, spender), trigger, price, this.#now())
+      this.spending.charge(
+        hasWritten ? spender : senderOf(turn, spender),
+        trigger,
+        price,
+        this.#now()
+      )
     turn.unpaid = undefined
   }
 
@@ -77,7 +83,8 @@ export class Accounting {
     const { key } = turn.request
     const otherReplicas = step.quorum.n - 1
     let attachedBytes = 0
-    for (const [name, value] of attachedBy(facts, step)) attachedBytes += name.length + (value?.length ?? 0)
+    for (const [name, value] of attachedBy(facts, step))
+      attachedBytes += name.length + (value?.length ?? 0)
 
     for (const { content } of step.edits) {
       if (content === undefined) continue

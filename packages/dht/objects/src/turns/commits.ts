@@ -50,7 +50,8 @@ export class Commits {
     const { record } = turn.facts as EventFacts
     // The record may have gained versions from a shared commit since the clock was checked, and the edits may drop them as expired.
     const aheadMs = clockAhead(turn)
-    const failure = clockFailure(aheadMs, turn.request, record) ?? lifetimeFailure(aheadMs, step.edits)
+    const failure =
+      clockFailure(aheadMs, turn.request, record) ?? lifetimeFailure(aheadMs, step.edits)
     if (failure !== undefined) return fail(turn, failure)
 
     const commit = commitOf(turn, step)
@@ -58,7 +59,8 @@ export class Commits {
     turn.commit = commit
     if (commit === undefined) return this.#endWithoutWrite(turn, step)
     turn.answer = step.answer
-    if (this.#sharedCommits.excludes(turn, commit)) return this.#sharedCommits.flush(commit.key, turn)
+    if (this.#sharedCommits.excludes(turn, commit))
+      return this.#sharedCommits.flush(commit.key, turn)
 
     // Invariant 2. A turn that runs again may have got permission in its first run.
     if (turn.pauses !== undefined && turn.pauses !== pauses.count) turn.permitted = false

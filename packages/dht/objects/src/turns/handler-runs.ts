@@ -49,7 +49,11 @@ export class HandlerRuns {
   /** Turns that have taken their outcome from a batch. A loop continues them, because a recursion would be as deep as the batch is long. */
   readonly #taken: { readonly turn: Turn; readonly outcome: Outcome }[] = []
 
-  constructor(parts: TurnParts, sharedCommits: SharedCommits, hasSuccessor: HasSuccessor | undefined) {
+  constructor(
+    parts: TurnParts,
+    sharedCommits: SharedCommits,
+    hasSuccessor: HasSuccessor | undefined
+  ) {
     const { options, counts, emit } = parts
     this.#parts = parts
     this.#sharedCommits = sharedCommits
@@ -148,7 +152,11 @@ export class HandlerRuns {
    * A failure if a setting of this node has hindered the handler, and the next home can take the event (../own-settings.ts). The leader of an
    * ordered object hands over its group instead.
    */
-  #reasonToDecline(turn: Turn, invocation: Invocation, result: Outcome | Waiting): Failure | undefined {
+  #reasonToDecline(
+    turn: Turn,
+    invocation: Invocation,
+    result: Outcome | Waiting
+  ): Failure | undefined {
     const { request, options, list = [] } = turn
     const failure = settingInTheWay(invocation, result, options)
     if (failure === undefined || isOrdered(request.key) || !mayCall(request)) return undefined
@@ -174,11 +182,18 @@ export class HandlerRuns {
     const decline = this.#reasonToDecline(turn, invocation, waiting)
     if (decline !== undefined) {
       this.#drop(turn, waiting)
-      return this.#onEnded(turn, invocation, { ok: false, failure: decline, usage: waiting.usage }, decline)
+      return this.#onEnded(
+        turn,
+        invocation,
+        { ok: false, failure: decline, usage: waiting.usage },
+        decline
+      )
     }
 
     const refusal =
-      waiting.reads === undefined ? chains.wait(turn, waiting, now()) : this.#waitForReads(turn, waiting)
+      waiting.reads === undefined
+        ? chains.wait(turn, waiting, now())
+        : this.#waitForReads(turn, waiting)
     if (refusal !== undefined) this.#onEnded(turn, invocation, refusal)
   }
 
@@ -222,6 +237,10 @@ function checkOutcome(turn: Turn, invocation: Invocation, outcome: Outcome): Out
   checked = checkSelection(invocation, checked)
   checked = withProgressKept(invocation, checked)
   const { limits, deployedLimits } = turn.options
-  checked = withRecordedChanges(invocation, checked, (invocation.isDeployed && deployedLimits) || limits)
+  checked = withRecordedChanges(
+    invocation,
+    checked,
+    (invocation.isDeployed && deployedLimits) || limits
+  )
   return checkSends(turn, invocation, checked, turn.options.destinations)
 }

@@ -63,9 +63,15 @@ export class Results {
     const { id, request, reading } = turn
     if (request.op === 'tick') countTick(counts, turn.outcomes)
     if (response === undefined || response.ok) this.#emitDeferredActions(turn)
-    if (request.op === 'select') counts.add(response === undefined ? 'selections' : 'selectionsFailed')
+    if (request.op === 'select')
+      counts.add(response === undefined ? 'selections' : 'selectionsFailed')
     if (response === undefined)
-      return emit({ type: 'ended', turn: id, done: true, ...defined({ failure: mergeFailureOf(turn) }) })
+      return emit({
+        type: 'ended',
+        turn: id,
+        done: true,
+        ...defined({ failure: mergeFailureOf(turn) })
+      })
 
     this.#respond(id, request, reading === undefined ? response : withReads(response, reading))
   }
@@ -148,7 +154,11 @@ export function stuckLine(key: Key, stuck: Stuck): ObjectsEffect & { type: 'sand
 }
 
 /** Reports in the object's log that a handler has broken a rule. */
-export function violationEffect(turn: number, invocation: Invocation, failure: Failure): ObjectsEffect {
+export function violationEffect(
+  turn: number,
+  invocation: Invocation,
+  failure: Failure
+): ObjectsEffect {
   const { key, event } = invocation
   return { type: 'sandbox.rejected', turn, key, event, failure, invocation }
 }

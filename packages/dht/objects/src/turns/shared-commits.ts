@@ -36,7 +36,9 @@ export class SharedCommits {
   excludes(turn: Turn, commit: Commit): boolean {
     const shared = this.#gathering.get(commit.key)
     if (shared === undefined) return false
-    return !shared.fits(commit) || !isShareable(commit, turn, this.#parts.mailboxes.actor(commit.key))
+    return (
+      !shared.fits(commit) || !isShareable(commit, turn, this.#parts.mailboxes.actor(commit.key))
+    )
   }
 
   /** Whether a shared commit is gathering, or one is worth starting because the next turn could join it. */
@@ -54,7 +56,11 @@ export class SharedCommits {
       shared = new SharedCommit(commit, now(), pauses.count)
       this.#gathering.set(commit.key, shared)
     }
-    const { record, dots } = shared.add(commit, turn.read as ObjectRecord, mailboxes.actor(commit.key))
+    const { record, dots } = shared.add(
+      commit,
+      turn.read as ObjectRecord,
+      mailboxes.actor(commit.key)
+    )
     turn.batch?.wrote(turn, dots[0])
     const answer = turn.answer as Answer
     const response = responseOf(turn, answer(record, dots), record, self)
@@ -94,7 +100,10 @@ export class SharedCommits {
       return passGate(key, SHARED)
     }
 
-    const [first, ...others] = shared.members.filter((member) => member.writes) as [Member, ...Member[]]
+    const [first, ...others] = shared.members.filter((member) => member.writes) as [
+      Member,
+      ...Member[]
+    ]
     const sharers = others.map(({ turn }) => turn.id)
     first.turn.phase = 'committing'
     this.#writing.set(first.turn.id, shared)

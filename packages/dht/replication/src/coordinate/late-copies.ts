@@ -100,7 +100,11 @@ export class LateCopies {
       handoff.keepForUnserved(home, key)
     }
     if (isDown(home)) keep()
-    else remote.write(home, { key, record }, Number.POSITIVE_INFINITY, { stored: () => {}, failed: keep })
+    else
+      remote.write(home, { key, record }, Number.POSITIVE_INFINITY, {
+        stored: () => {},
+        failed: keep
+      })
   }
 }
 

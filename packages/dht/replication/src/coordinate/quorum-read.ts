@@ -128,7 +128,8 @@ export class QuorumRead {
     this.#targets.markFailed(node)
     // The object's own R is met, and only the check for rivals is left. That check is not worth a timeout at each fallback.
     if (this.#awaitsComparison && this.#counted >= this.#quorum.r) this.#targets.dropFallbacks()
-    const more = this.phase === 'reading' ? [...this.#targets.askAnother(), ...this.#askFormerHomes()] : []
+    const more =
+      this.phase === 'reading' ? [...this.#targets.askAnother(), ...this.#askFormerHomes()] : []
     if (this.#full.length > 0) more.push(...this.#widenIfFull())
     this.#updatePhase(more)
     return more
@@ -170,7 +171,9 @@ export class QuorumRead {
   /** Whether the read waits for the default R, although the object has a lower one. See "Rivals" at the top. */
   get #awaitsComparison(): boolean {
     const { quorum, wasCompared } = this.#plan
-    return this.#quorum.r < quorum.r && this.#counted < quorum.r && wasCompared?.(this.record) === false
+    return (
+      this.#quorum.r < quorum.r && this.#counted < quorum.r && wasCompared?.(this.record) === false
+    )
   }
 
   /** Whether the object has a lower R of its own, and the usual R have answered all the same. */
@@ -279,13 +282,17 @@ export class QuorumRead {
     const isSound = (home: NodeId): boolean =>
       !this.#full.includes(home) && !this.#targets.hasFailed(home) && !isDown(home)
     this.#asksWholeList ||= this.#homes.filter(isSound).length < this.#quorum.r
-    return [...this.#targets.askSpares(), ...this.#targets.askMore(this.#asksWholeList ? list.length : 0)]
+    return [
+      ...this.#targets.askSpares(),
+      ...this.#targets.askMore(this.#asksWholeList ? list.length : 0)
+    ]
   }
 
   // Once answers differ, all homes are read, so that each that is stale can be repaired.
   #askSparesIfStale(): NodeId[] {
     if (this.#answers.isContested) return this.#targets.askSpares()
-    if (!this.#targets.hasSpares || this.#answers.size < this.#quorum.r || this.stale.length === 0) return []
+    if (!this.#targets.hasSpares || this.#answers.size < this.#quorum.r || this.stale.length === 0)
+      return []
     return this.#targets.askSpares()
   }
 

@@ -62,7 +62,9 @@ export class QuorumWrite {
     const homes = plan.list.slice(0, plan.quorum.n)
     const isHome = homes.includes(plan.self)
     const mayStandIn = !isHome && plan.list.includes(plan.self)
-    this.ownHint = mayStandIn ? homes.find((home) => plan.isDown(home) && plan.hasRoom(home)) : undefined
+    this.ownHint = mayStandIn
+      ? homes.find((home) => plan.isDown(home) && plan.hasRoom(home))
+      : undefined
     this.#ownCounts = isHome || this.ownHint !== undefined
     this.#homes = homes.filter((home) => home !== plan.self && home !== this.ownHint)
     const isExcluded = (node: NodeId): boolean => node === plan.self || plan.isDown(node)
@@ -100,7 +102,12 @@ export class QuorumWrite {
     )
     for (const recipient of recipients) this.#pending.set(recipient.node, recipient)
     const { self, outsider, isDown } = this.#plan
-    if (outsider === undefined || outsider === self || this.#pending.has(outsider) || isDown(outsider))
+    if (
+      outsider === undefined ||
+      outsider === self ||
+      this.#pending.has(outsider) ||
+      isDown(outsider)
+    )
       return recipients
     this.#pendingOutsider = outsider
     return [...recipients, { node: outsider }]
@@ -117,7 +124,10 @@ export class QuorumWrite {
   unstoredHere(): Recipient[] {
     const { self } = this.#plan
     this.#isOwnStoreOver = true
-    this.#pending.set(self, { node: self, ...(this.ownHint === undefined ? {} : { hint: this.ownHint }) })
+    this.#pending.set(self, {
+      node: self,
+      ...(this.ownHint === undefined ? {} : { hint: this.ownHint })
+    })
     return this.unstored(self)
   }
 

@@ -92,7 +92,8 @@ export class ResponseTimes {
    * before slower ones, and otherwise as given. A node that never answered counts as fast, so that it is tried.
    */
   ordered(nodes: readonly NodeId[], self: NodeId, origin?: NodeId): readonly NodeId[] {
-    const rank = (node: NodeId): number => (node === self ? -2 : node === origin ? -1 : this.#rank(node))
+    const rank = (node: NodeId): number =>
+      node === self ? -2 : node === origin ? -1 : this.#rank(node)
     return [...nodes].sort((a, b) => rank(a) - rank(b))
   }
 

@@ -57,7 +57,11 @@ export class Screening {
    *
    * @param known all that counts so far
    */
-  release(n: number, known: () => ObjectRecord, wall: Millis): (Answer & { counts: boolean }) | undefined {
+  release(
+    n: number,
+    known: () => ObjectRecord,
+    wall: Millis
+  ): (Answer & { counts: boolean }) | undefined {
     const isAbsent = (node: NodeId): boolean => this.#absent.includes(node) || this.#isDown(node)
     for (const [node, answer] of this.#open) {
       if (answer === undefined) continue
@@ -70,7 +74,8 @@ export class Screening {
         // A node that has lost its right to write still counts if its record adds nothing.
         const isOutdated = (): boolean => merge(record, answer.record) === record
         counts =
-          verdict === 'unguarded' || (verdict === 'proved' && (isOutdated() || !this.#isLate(node, record)))
+          verdict === 'unguarded' ||
+          (verdict === 'proved' && (isOutdated() || !this.#isLate(node, record)))
       }
       this.#open.delete(node)
       return { ...answer, counts }

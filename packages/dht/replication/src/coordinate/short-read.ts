@@ -99,17 +99,23 @@ export class ShortRead {
   /** The copy of the first home, if that was asked and has sent it. */
   get copy(): ObjectRecord | undefined {
     const first = this.questions[0]
-    return first?.node === this.homes[0] && first?.answer?.is === 'copy' ? first.answer.record : undefined
+    return first?.node === this.homes[0] && first?.answer?.is === 'copy'
+      ? first.answer.record
+      : undefined
   }
 
   /** Whether all homes that were asked have exactly these versions. */
   agreesWith(versions: CausalHistory): boolean {
-    return this.questions.every(({ history }) => history !== undefined && sameRecord(versions, history))
+    return this.questions.every(
+      ({ history }) => history !== undefined && sameRecord(versions, history)
+    )
   }
 
   /** Whether all homes that were asked have answered, and none knows a write that these versions lack. */
   isCoveredBy(versions: CausalHistory): boolean {
-    return this.questions.every(({ history }) => history !== undefined && includes(versions, history))
+    return this.questions.every(
+      ({ history }) => history !== undefined && includes(versions, history)
+    )
   }
 
   /** Orders the homes so that a quorum read begins with those of this read. */

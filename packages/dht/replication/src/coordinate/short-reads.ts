@@ -90,7 +90,8 @@ export class ShortReads {
 
   /** Asks all but the first home, which the caller has asked for its reply. */
   check(request: ShortReadRequest): Check {
-    const formFor = (node: NodeId): Form | undefined => (node === request.homes[0] ? undefined : BRIEF)
+    const formFor = (node: NodeId): Form | undefined =>
+      node === request.homes[0] ? undefined : BRIEF
     let decided: ShortRead | undefined
     let compare: ((read: ShortRead) => void) | undefined
     this.#ask(request, formFor, (read) => {
@@ -122,7 +123,8 @@ export class ShortReads {
       const ms = now() - question.askedAt
       responseTimes.answered(question.node, ms)
       // A slow node whose answers nobody waits for must not delay the hedges of other reads.
-      if (question.answer?.is !== 'failure' && (!isOver || question.isWaiting())) hedging.answered(ms)
+      if (question.answer?.is !== 'failure' && (!isOver || question.isWaiting()))
+        hedging.answered(ms)
       decide()
     }
     for (const node of homes) {
@@ -145,7 +147,8 @@ export class ShortReads {
     for (const { read, until, decide } of this.#deadlines.due(now)) {
       // If this node itself was paused, the request has no time left for another home.
       if (now >= until) continue
-      for (const { node, answer } of read.questions) if (answer === undefined) responseTimes.avoid(node)
+      for (const { node, answer } of read.questions)
+        if (answer === undefined) responseTimes.avoid(node)
       read.isHedged = hedging.hedge()
       decide()
     }

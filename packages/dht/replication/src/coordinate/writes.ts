@@ -159,7 +159,12 @@ export class Writes {
           write.isRefused = true
           write.cancelLateness()
         }
-        emit({ type: 'uncommitted', turn, failure, ...(write === undefined ? {} : { mayBeVisible: true }) })
+        emit({
+          type: 'uncommitted',
+          turn,
+          failure,
+          ...(write === undefined ? {} : { mayBeVisible: true })
+        })
       }
     })
   }
@@ -195,7 +200,9 @@ export class Writes {
     const isFrequent = this.lateCopies.changes(key)
     const homes = list.slice(0, quorum.n)
     return (
-      isFrequent && homes.includes(this.#init.self) && recipients.every(({ node }) => homes.includes(node))
+      isFrequent &&
+      homes.includes(this.#init.self) &&
+      recipients.every(({ node }) => homes.includes(node))
     )
   }
 
@@ -290,7 +297,8 @@ const ALL_RECIPIENTS = Number.POSITIVE_INFINITY
 
 const PAUSED_TOO_LONG: Failure = {
   code: 'TIMEOUT',
-  message: 'the coordinator was paused for a long time during the write, which may or may not become visible'
+  message:
+    'the coordinator was paused for a long time during the write, which may or may not become visible'
 }
 
 const IGNORED = { stored: () => {}, failed: () => {} }

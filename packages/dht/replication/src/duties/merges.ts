@@ -17,7 +17,14 @@
 // by their next get.
 //
 // Keys that cannot be merged now hold up no others. They give up their place in memory to a new key, and their retries come last.
-import { type Cancel, type Deadline, Deadlines, type Key, type Millis, needsMerge } from '@halley/model'
+import {
+  type Cancel,
+  type Deadline,
+  Deadlines,
+  type Key,
+  type Millis,
+  needsMerge
+} from '@halley/model'
 import { backoffMs } from '@halley/model/retries'
 import type { BackgroundParts } from '../parts.ts'
 import { jittered } from '../throttle.ts'
@@ -153,7 +160,11 @@ export class Merges {
     pending.phase = 'waiting'
     pending.hasMore = false
     if (pending.failures > 0 || pending.nonHomeChecks > 0) this.#stuck.add(pending)
-    pending.cancel = this.#deadlines.set(now() + jittered(ms, prng), 'versions that met are merged', pending)
+    pending.cancel = this.#deadlines.set(
+      now() + jittered(ms, prng),
+      'versions that met are merged',
+      pending
+    )
   }
 
   #check(pending: Pending): void {
@@ -166,7 +177,9 @@ export class Merges {
       refused: () => this.#checkAgain(pending),
       onCopy: ({ record }) => {
         if (needsMerge(record, wall()))
-          return countHomesBefore(this.#init, key, record, (before) => this.#mergeOrWait(pending, before))
+          return countHomesBefore(this.#init, key, record, (before) =>
+            this.#mergeOrWait(pending, before)
+          )
         this.#pending.delete(key)
         this.#ended(pending)
       }

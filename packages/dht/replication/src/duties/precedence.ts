@@ -9,7 +9,10 @@
 import { type Key, type ObjectRecord, ownQuorum } from '@halley/model'
 import type { Parts } from '../parts.ts'
 
-export type PrecedenceInit = Pick<Parts, 'self' | 'preferences' | 'n' | 'isDown' | 'isStalled' | 'now'>
+export type PrecedenceInit = Pick<
+  Parts,
+  'self' | 'preferences' | 'n' | 'isDown' | 'isStalled' | 'now'
+>
 
 /** Counts the homes that are up and come before this node. Undefined if this node is not a home of the object. */
 export function countHomesBefore(

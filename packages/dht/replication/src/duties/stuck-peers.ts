@@ -39,13 +39,18 @@ export class StuckPeers {
     if (options.isOpenNetwork) return
     if (message.type === 'compare')
       for (const { kind, count, isPartial, keys } of this.#own.counts) {
-        const details = { ...Object.fromEntries(keys.entries()), count, isPartial: Number(isPartial) }
+        const details = {
+          ...Object.fromEntries(keys.entries()),
+          count,
+          isPartial: Number(isPartial)
+        }
         send(from, { type: 'failed', id: 0, failure: { code: NOTICE, message: kind, details } })
       }
     if (message.type !== 'failed' || message.failure.code !== NOTICE) return
     const kind = STUCK_KINDS.find((one) => one === message.failure.message)
     const { count, isPartial, ...named } = message.failure.details ?? {}
-    if (kind === undefined || typeof count !== 'number' || !(count >= 1 && count <= MAX_KEYS)) return
+    if (kind === undefined || typeof count !== 'number' || !(count >= 1 && count <= MAX_KEYS))
+      return
     const keys = Object.values(named).map(String)
     this.#received.set(`${kind} ${from}`, {
       node: from,

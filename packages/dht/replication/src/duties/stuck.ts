@@ -118,7 +118,12 @@ export class StuckObjects {
    * @param on where the timer runs. Undefined for a merge
    * @param isFinal the node will not try again
    */
-  attempted(key: Key, on: Timer['on'] | undefined, failure: Failure | undefined, isFinal: boolean): void {
+  attempted(
+    key: Key,
+    on: Timer['on'] | undefined,
+    failure: Failure | undefined,
+    isFinal: boolean
+  ): void {
     const kind = on === undefined ? 'merge' : 'timer'
     const known = this.#cases[kind].of(key)
     // An object may have timers of both sorts, and the success of one says nothing about the other.
@@ -160,7 +165,9 @@ export class StuckObjects {
     const now = this.#init.wall()
     const code = whySiblingsStay(record, now)
     const since = Math.floor(Math.max(...record.siblings.map(({ writtenAt }) => writtenAt)))
-    return code !== undefined && now - since >= LASTING_MS ? [{ kind: 'siblings', since, code }] : []
+    return code !== undefined && now - since >= LASTING_MS
+      ? [{ kind: 'siblings', since, code }]
+      : []
   }
 
   // ── time ──
@@ -222,7 +229,9 @@ export class StuckObjects {
       onCopy: ({ record }) =>
         countHomesBefore(this.#init, key, record, (before) =>
           // The copy of a node that is not a home may be outdated.
-          ending(() => (before === undefined ? this.#close(known) : this.#update(known, record, true)))
+          ending(() =>
+            before === undefined ? this.#close(known) : this.#update(known, record, true)
+          )
         )
     })
   }
@@ -235,7 +244,9 @@ export class StuckObjects {
     this.#report(known, code)
     // No write tells of the expiry of a version.
     const now = this.#init.wall()
-    const expiresAt = Math.min(...liveSiblings(record, now).flatMap((version) => version.expiresAt ?? []))
+    const expiresAt = Math.min(
+      ...liveSiblings(record, now).flatMap((version) => version.expiresAt ?? [])
+    )
     if (expiresAt < Number.POSITIVE_INFINITY) this.#checkAfter(known, expiresAt - now)
   }
 
@@ -259,7 +270,8 @@ export class StuckObjects {
     const { key, kind, since } = known
     if (known.reported === code) return
     const cases = this.#cases[kind]
-    const oldest = known.reported === undefined && cases.reported.size >= MAX_KEYS && cases.reported.shift()
+    const oldest =
+      known.reported === undefined && cases.reported.size >= MAX_KEYS && cases.reported.shift()
     if (oldest) {
       this.#close(oldest[1])
       cases.hasOverflowed = true

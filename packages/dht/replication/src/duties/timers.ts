@@ -162,7 +162,8 @@ export class Timers {
 
   deadline(): Deadline | undefined {
     const at = this.#reviewPageAt
-    const page = at === Number.POSITIVE_INFINITY ? undefined : { at, reason: 'overdue timers are reviewed' }
+    const page =
+      at === Number.POSITIVE_INFINITY ? undefined : { at, reason: 'overdue timers are reviewed' }
     const next = this.#dueTimes.next()
     const due = next === undefined ? undefined : { ...next, at: next.at - this.#wallAhead }
     return earliest(due, this.#retries.next(), page)
@@ -270,7 +271,8 @@ export class Timers {
     // Each earlier home gets its chance to run a primary timer first.
     const takeOverAt = (primary ?? Number.POSITIVE_INFINITY) + homesBefore * options.timerPatienceMs
     if (takeOverAt <= wall()) return this.#run(alarm, 'primary')
-    if (alarm.nextDue === 'unchanged') this.#wait(alarm, Math.min(takeOverAt, replica ?? takeOverAt))
+    if (alarm.nextDue === 'unchanged')
+      this.#wait(alarm, Math.min(takeOverAt, replica ?? takeOverAt))
     this.#release(alarm)
   }
 
@@ -336,7 +338,10 @@ export class Timers {
   }
 
   #isBeforeHorizon(entry: TimerEntry): boolean {
-    return this.#isComplete || (this.#horizon !== undefined && compareTimerEntries(entry, this.#horizon) <= 0)
+    return (
+      this.#isComplete ||
+      (this.#horizon !== undefined && compareTimerEntries(entry, this.#horizon) <= 0)
+    )
   }
 
   #isOverdue(entry: TimerEntry | undefined): boolean {
@@ -353,7 +358,15 @@ export class Timers {
   #put({ key, due }: TimerEntry, kind: Alarm['kind'], tries = 0): Alarm {
     const replaced = this.#alarms.get(key)
     if (replaced !== undefined) this.#kinds.add(replaced.kind, -1)
-    const alarm: Alarm = { key, due, kind, phase: 'waiting', tries, nextDue: 'unchanged', cancel: () => {} }
+    const alarm: Alarm = {
+      key,
+      due,
+      kind,
+      phase: 'waiting',
+      tries,
+      nextDue: 'unchanged',
+      cancel: () => {}
+    }
     this.#alarms.set(key, alarm)
     this.#kinds.add(kind, 1)
     if (kind === 'retry') this.#failing.add(key)
@@ -412,7 +425,11 @@ export class Timers {
 
   #read(reading: Reading, after: TimerEntry | undefined): void {
     this.#reading = reading
-    this.#init.emit({ type: 'storage.timers', ...(after === undefined ? {} : { after }), max: PAGE_SIZE })
+    this.#init.emit({
+      type: 'storage.timers',
+      ...(after === undefined ? {} : { after }),
+      max: PAGE_SIZE
+    })
   }
 
   #takeUpcoming(entries: readonly TimerEntry[], last: boolean): void {

@@ -65,7 +65,9 @@ export class Agreement {
       (key, prepared) => this.#prepare(motion, key, prepared),
       (proposals) =>
         this.#askHomes(motion, proposals, (agreed) =>
-          this.#withSameHomes(motion, agreed, (confirmed) => this.#carryOut(motion, confirmed, done))
+          this.#withSameHomes(motion, agreed, (confirmed) =>
+            this.#carryOut(motion, confirmed, done)
+          )
         )
     )
   }
@@ -76,7 +78,8 @@ export class Agreement {
     preferences.find(key, now(), (list) => {
       const all = this.#homesOn(list, motion)
       const homes = all.filter((home) => home !== self)
-      if (!all.includes(self) || homes.some((home) => isDown(home) || silent.has(home))) return done()
+      if (!all.includes(self) || homes.some((home) => isDown(home) || silent.has(home)))
+        return done()
       const onCopy = ({ record }: Copy): void => {
         const isListed = !isEmptyRecord(record) && (ownQuorum(record)?.n ?? this.#init.n) === n
         const ending = isListed ? endings.due(step, key, record) : undefined
@@ -95,7 +98,8 @@ export class Agreement {
     const ask = ([home, asked]: [NodeId, Proposal[]], answered: () => void): void => {
       this.#send(home, motion, asked, false, (agrees) => {
         if (agrees === undefined) motion.silent.add(home)
-        for (const [at, proposal] of asked.entries()) if (agrees?.[at] !== true) refused.add(proposal)
+        for (const [at, proposal] of asked.entries())
+          if (agrees?.[at] !== true) refused.add(proposal)
         answered()
       })
     }
@@ -125,10 +129,12 @@ export class Agreement {
     // The outsider (repair/home-ranges.ts) has no vote, but compares its copies with the homes.
     const holders = ({ key, homes }: Proposal): NodeId[] =>
       [homes, ranges()?.outsiderOf?.(motion.n, key) ?? []].flat()
-    for (const [node, told] of byNode(agreed, holders)) this.#send(node, motion, told, true, () => {})
+    for (const [node, told] of byNode(agreed, holders))
+      this.#send(node, motion, told, true, () => {})
     collectAll<Proposal, Key>(
       agreed,
-      (proposal, taken) => endings.take(proposal, (isTaken) => taken(isTaken ? proposal.key : undefined)),
+      (proposal, taken) =>
+        endings.take(proposal, (isTaken) => taken(isTaken ? proposal.key : undefined)),
       done
     )
   }
@@ -151,13 +157,18 @@ export class Agreement {
   // ── answering ──
 
   /** Answers another home's `end`. `done` gets whether this node agrees, for each key. */
-  answer(from: NodeId, message: Message & { type: 'end' }, done: (agrees: boolean[]) => void): void {
+  answer(
+    from: NodeId,
+    message: Message & { type: 'end' },
+    done: (agrees: boolean[]) => void
+  ): void {
     const { options, replica, roles, endings, isDoubted } = this.#init
     const { n, step, keys, isAgreed } = message
     const digests = unpackBits64(message.digests)
     const decide = (key: Key, decided: (agrees: boolean) => void, at: number): void => {
       const range = roles.rangeOf(n, key)
-      const isFromHome = range !== undefined && (mayExport(options, from) || range.homes.includes(from))
+      const isFromHome =
+        range !== undefined && (mayExport(options, from) || range.homes.includes(from))
       if (!isFromHome || isDoubted(key)) return decided(false)
       const onCopy = ({ record }: Copy): void => {
         if (isEmptyRecord(record)) return decided(true)
@@ -177,5 +188,8 @@ function byNode(
   nodesOf: (proposal: Proposal) => readonly NodeId[]
 ): [NodeId, Proposal[]][] {
   const nodes = new Set(proposals.flatMap(nodesOf))
-  return [...nodes].map((node) => [node, proposals.filter((proposal) => nodesOf(proposal).includes(node))])
+  return [...nodes].map((node) => [
+    node,
+    proposals.filter((proposal) => nodesOf(proposal).includes(node))
+  ])
 }

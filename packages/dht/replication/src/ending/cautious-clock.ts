@@ -72,7 +72,10 @@ export class CautiousClock {
   /** Whether `toStore` should be called, because the next start would forget a leap, or take the time since the last call for one. */
   get isStoreDue(): boolean {
     const { confirmedTime, now } = this.#init
-    return !this.#isSharedStored || (now() >= this.#storedAt + CLOCK_SKEW_MS && confirmedTime() === undefined)
+    return (
+      !this.#isSharedStored ||
+      (now() >= this.#storedAt + CLOCK_SKEW_MS && confirmedTime() === undefined)
+    )
   }
 
   toStore(): StoredClock {
@@ -87,12 +90,17 @@ export class CautiousClock {
     const { uptime, confirmedTime, leaptMs, now } = this.#init
     const wall = this.#init.wall()
     const expected =
-      this.#offset === undefined ? (uptime?.clock?.checkedAt ?? uptime?.seenAt) : now() + this.#offset
+      this.#offset === undefined
+        ? (uptime?.clock?.checkedAt ?? uptime?.seenAt)
+        : now() + this.#offset
     this.#offset = wall - now()
     const confirmed = confirmedTime()
     // What the peers have said of this clock replaces all guesses, and still holds when they are gone.
     if (confirmed !== undefined) this.#leaps = NO_LEAPS
-    this.#leaps = this.#updated(this.#leaps, { to: wall, ms: wall - (confirmed ?? expected ?? wall) })
+    this.#leaps = this.#updated(this.#leaps, {
+      to: wall,
+      ms: wall - (confirmed ?? expected ?? wall)
+    })
 
     const ms = Math.max(0, leaptMs() - this.#leaptMs)
     this.#leaptMs += ms
@@ -108,7 +116,8 @@ export class CautiousClock {
     if (ms < CLOCK_SKEW_MS) return kept
     const periodOf = (time: Millis): number => Math.floor((time * PERIODS) / graceMs)
     const last = kept.at(-1)
-    if (last === undefined || periodOf(last.to) !== periodOf(wall)) return [...kept, { to: wall, ms }]
+    if (last === undefined || periodOf(last.to) !== periodOf(wall))
+      return [...kept, { to: wall, ms }]
     return kept.with(-1, { to: wall, ms: last.ms + ms })
   }
 }

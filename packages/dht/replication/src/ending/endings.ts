@@ -93,7 +93,12 @@ export class Endings {
     replica.write(key, change, { stored, refused: () => done(false) })
   }
 
-  #shrinking(key: Key, record: ObjectRecord, skewMs: Millis, isProposed: boolean): Ending | undefined {
+  #shrinking(
+    key: Key,
+    record: ObjectRecord,
+    skewMs: Millis,
+    isProposed: boolean
+  ): Ending | undefined {
     const { options, contacts } = this.#init
     const expiry = firstExpiry(record)
     // Nothing is left to shrink. A stored index may list a tombstone like an expired value. Storing it again
@@ -128,7 +133,10 @@ export class Endings {
     const endedAt = endOfLife(record)
     if (endedAt === undefined || handoff.hints.keeps(key) || leases.holds(key)) return false
     if (quarantine.mayHaveSentSuperseded) return false
-    return endedAt + options.graceMs <= this.time + skewMs && endedAt <= this.#certainTime(record) + skewMs
+    return (
+      endedAt + options.graceMs <= this.time + skewMs &&
+      endedAt <= this.#certainTime(record) + skewMs
+    )
   }
 
   /** A node that is all by itself measures a lifetime from its write. One that has lost its peers may have written a time that their clocks have set. */

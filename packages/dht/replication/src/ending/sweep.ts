@@ -92,7 +92,11 @@ export class Sweep {
 
   get #mayListMore(): boolean {
     const [listing] = this.#listings
-    return listing !== undefined && this.#due.length < BATCH_KEYS && (this.#due[0] ?? listing).n === listing.n
+    return (
+      listing !== undefined &&
+      this.#due.length < BATCH_KEYS &&
+      (this.#due[0] ?? listing).n === listing.n
+    )
   }
 
   #begin(now: Millis): void {
@@ -102,7 +106,11 @@ export class Sweep {
     this.#silent.clear()
     for (const { n, cells } of calendar.takeDue(this.#time))
       for (let at = 0; at < cells.length; at += LISTED_CELLS)
-        this.#listings.push({ n, regions: [...cells.subarray(at, at + LISTED_CELLS)], max: LISTED_ENTRIES })
+        this.#listings.push({
+          n,
+          regions: [...cells.subarray(at, at + LISTED_CELLS)],
+          max: LISTED_ENTRIES
+        })
   }
 
   #list(listing: Listing, done: () => void): void {
@@ -134,7 +142,8 @@ export class Sweep {
     const toPurge = batch.filter((entry) => calendar.purgedAt(entry) <= this.#time)
     collectAll<IndexEntry, IndexEntry>(
       toShrink,
-      (entry, remains) => this.#shrinkAlone(entry.key, (isShrunk) => remains(isShrunk ? undefined : entry)),
+      (entry, remains) =>
+        this.#shrinkAlone(entry.key, (isShrunk) => remains(isShrunk ? undefined : entry)),
       (whole) => this.#propose('shrink', whole, () => this.#propose('purge', toPurge, done))
     )
   }
@@ -155,7 +164,8 @@ export class Sweep {
     if (first === undefined) return done()
     const keys = entries.map(({ key }) => key)
     agreement.propose({ step, n: first.n, silent: this.#silent }, keys, (ended) => {
-      for (const entry of entries) if (!ended.includes(entry.key)) calendar.add(entry.position, entry)
+      for (const entry of entries)
+        if (!ended.includes(entry.key)) calendar.add(entry.position, entry)
       done()
     })
   }

@@ -106,7 +106,11 @@ export class Handoff {
    */
   keepForUnserved(home: NodeId, key: Key): void {
     if (!this.hasRoom(home, key)) return
-    this.#init.replica.write(key, { hint: home }, { stored: () => this.#add(home, key), refused: () => {} })
+    this.#init.replica.write(
+      key,
+      { hint: home },
+      { stored: () => this.#add(home, key), refused: () => {} }
+    )
   }
 
   /** A hint that was stored before this start. */
@@ -213,7 +217,9 @@ export class Handoff {
       this.#read(delivery, (record) => {
         // A node that knows no other is probably cut off. Its hints are the only record that the copy was never delivered.
         const isAlone = list.every((node) => node === self)
-        const homes = isAlone ? [delivery.home] : list.slice(0, (ownQuorum(record) ?? options.quorum).n)
+        const homes = isAlone
+          ? [delivery.home]
+          : list.slice(0, (ownQuorum(record) ?? options.quorum).n)
         if (homes.includes(delivery.home)) {
           if (this.#isStranded(homes, record))
             for (const home of homes)
@@ -249,7 +255,9 @@ export class Handoff {
         if (isAgeing(record, options.graceMs, wall())) this.#toCheck.set(key, true)
         if (!isOld(record, options.graceMs, wall())) return handOver(record)
         preferences.find(key, now(), (list) => {
-          const homes = list.slice(0, (ownQuorum(record) ?? options.quorum).n).filter((node) => node !== self)
+          const homes = list
+            .slice(0, (ownQuorum(record) ?? options.quorum).n)
+            .filter((node) => node !== self)
           // A node that knows no other one cannot tell who the homes are.
           if (list.every((node) => node === self)) refused()
           else if (homes.every((home) => this.hints.keepsFor(home, key))) handOver(record)
@@ -261,7 +269,12 @@ export class Handoff {
   }
 
   /** The hint is dropped once all recipients have the copy. If any of them fails, it is tried again later. */
-  #send(recipients: readonly NodeId[], delivery: Delivery, record: ObjectRecord, reason: HintEnd): void {
+  #send(
+    recipients: readonly NodeId[],
+    delivery: Delivery,
+    record: ObjectRecord,
+    reason: HintEnd
+  ): void {
     const { key } = delivery
     let pending = recipients.length
     let failed: Obstacle | undefined
@@ -282,7 +295,8 @@ export class Handoff {
           const isRefused = failure?.code === 'NOT_A_HOME'
           if (isRefused) this.#toCheck.set(key, true)
           // If the copy goes to its current homes, one that is silent may not be needed for the next copy.
-          const concernsAll = failure === undefined ? reason === 'hintsDelivered' : failure.code === 'BUSY'
+          const concernsAll =
+            failure === undefined ? reason === 'hintsDelivered' : failure.code === 'BUSY'
           // The hinted home was the only recipient. `#rehome` takes the delivery over, with its place in the throttle.
           if (isRefused && reason === 'hintsDelivered') this.#rehome(delivery, this.#init.now())
           else answered(concernsAll ? 'home' : 'copy')

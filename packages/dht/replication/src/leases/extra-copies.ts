@@ -63,7 +63,13 @@ export class ExtraCopies {
       if (answer?.type === 'response') answered(answer.response)
       else answered({ ok: false, failure: { code: 'TIMEOUT', message: `no answer from ${node}` } })
     }
-    rpcs.query(node, now() + 2 * options.replicaTimeoutMs, { type: 'request', request, caller }, done, false)
+    rpcs.query(
+      node,
+      now() + 2 * options.replicaTimeoutMs,
+      { type: 'request', request, caller },
+      done,
+      false
+    )
   }
 
   /**
@@ -154,7 +160,9 @@ export class ExtraCopies {
   /** Nodes that are known to keep a leased copy. */
   holders(key: Key): NodeId[] {
     const now = this.#init.now()
-    return [...(this.#holders.get(key) ?? [])].filter(([, { until }]) => until > now).map(([node]) => node)
+    return [...(this.#holders.get(key) ?? [])]
+      .filter(([, { until }]) => until > now)
+      .map(([node]) => node)
   }
 
   #askForLease(
@@ -183,7 +191,13 @@ export class ExtraCopies {
       onAnswer(answer.type === 'failed' ? { node, failure: answer.failure } : { node })
     }
     const bytes = Math.min(RECORD_BYTES, bytesOf(record))
-    rpcs.query(node, now() + options.replicaTimeoutMs, { type: 'lease', key, forMs, bytes }, done, background)
+    rpcs.query(
+      node,
+      now() + options.replicaTimeoutMs,
+      { type: 'lease', key, forMs, bytes },
+      done,
+      background
+    )
   }
 
   // If the copy does not arrive, the next request for the lease finds that it is missing.

@@ -102,7 +102,12 @@ export class Leases {
   /** Whether a lease protects the copy from being dropped. */
   holds(key: Key): boolean {
     const lease = this.#leases.get(key)
-    return !this.#init.isClosed() && lease !== undefined && !lease.isDead && lease.until > this.#init.now()
+    return (
+      !this.#init.isClosed() &&
+      lease !== undefined &&
+      !lease.isDead &&
+      lease.until > this.#init.now()
+    )
   }
 
   /** Whether the copy may know something that no home does. Then the homes are asked, although the copy stays. */
@@ -119,7 +124,8 @@ export class Leases {
   #refusalIfFull(caller: NodeId, bytes: number): Failure | undefined {
     const { leasesAtMost, leaseBytes } = this.#init.options
     const maxPerCaller = Math.ceil(leasesAtMost * SHARE_OF_ONE_NODE)
-    const isFull = this.#leases.size >= leasesAtMost || this.#countByCaller.of(caller) >= maxPerCaller
+    const isFull =
+      this.#leases.size >= leasesAtMost || this.#countByCaller.of(caller) >= maxPerCaller
     if (!isFull && !this.#init.isClosed() && this.#bytes + bytes <= leaseBytes) return undefined
     const message = `this node keeps ${this.#leases.size} copies of ${this.#bytes} bytes for objects that chose it; ${leasesAtMost} of ${leaseBytes} bytes are allowed, and ${maxPerCaller} for one node that asks`
     return { code: 'BUSY', message, details: { used: this.#leases.size, allowed: leasesAtMost } }

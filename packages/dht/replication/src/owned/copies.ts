@@ -6,7 +6,14 @@
 //
 // A write never merges version vectors, which anybody could forge. Its entries are joined with those of the copy (verifier.ts), and the
 // result replaces the copy. A join may wait for a validator, so each key has one join at a time. Writes that arrive meanwhile share the next.
-import { type Failure, type Key, type NodeId, type ObjectRecord, sameRecord, TransitMap } from '@halley/model'
+import {
+  type Failure,
+  type Key,
+  type NodeId,
+  type ObjectRecord,
+  sameRecord,
+  TransitMap
+} from '@halley/model'
 import type { Change, Writer } from '../replica/copy.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { OwnedRecords } from '../rpc.ts'
@@ -34,7 +41,12 @@ export class OwnedCopies implements OwnedRecords {
     this.#replica = replica
   }
 
-  received(from: NodeId, key: Key, record: ObjectRecord, done: (verified?: ObjectRecord) => void): void {
+  received(
+    from: NodeId,
+    key: Key,
+    record: ObjectRecord,
+    done: (verified?: ObjectRecord) => void
+  ): void {
     this.#verifier.run(this.#verifier.verify(key, record), { from }, (verified) => {
       if (!('code' in verified)) return done(verified)
       this.#verifier.report(key, from, verified)
@@ -49,7 +61,8 @@ export class OwnedCopies implements OwnedRecords {
   write(key: Key, change: Change, writer: Writer): void {
     const { record, edits, local, from } = change
     const verifier = this.#verifier
-    if (record === undefined || edits !== undefined || local !== undefined) return writer.refused(UNSIGNED)
+    if (record === undefined || edits !== undefined || local !== undefined)
+      return writer.refused(UNSIGNED)
     const refused = (failure: Failure): void => writer.refused(failure)
     const onCopy = (copy: { record: ObjectRecord }): void =>
       verifier.run(this.#offerOf(key, record, from, copy.record), { from }, (offer) => {
@@ -114,10 +127,14 @@ export class OwnedCopies implements OwnedRecords {
     const { record: _, ...rest } = change
     const { from } = change
     const lost = entries.filter((entry) => !joined.kept.has(entry))
-    const all = [...leftOut, ...lost.map(({ signature }) => joined.dropped.get(signature) ?? SUPERSEDED)]
+    const all = [
+      ...leftOut,
+      ...lost.map(({ signature }) => joined.dropped.get(signature) ?? SUPERSEDED)
+    ]
     const full = all.find(({ code }) => code === 'RECORD_FULL')
     // The gravest reason is logged. Superseded entries are worth that only if the record has brought nothing new.
-    const refusal = full ?? all.find((one) => one !== SUPERSEDED) ?? (isUnchanged ? all[0] : undefined)
+    const refusal =
+      full ?? all.find((one) => one !== SUPERSEDED) ?? (isUnchanged ? all[0] : undefined)
     if (refusal !== undefined && from !== undefined) this.#verifier.report(key, from, refusal)
     this.#replica.write(
       key,

@@ -30,7 +30,10 @@ export const SUPERSEDED: Failure = {
 }
 
 export function notAWriter({ author }: SignedEntry): Failure {
-  return { code: 'NOT_A_WRITER', message: `the rules of the key do not let ${author} write this entry` }
+  return {
+    code: 'NOT_A_WRITER',
+    message: `the rules of the key do not let ${author} write this entry`
+  }
 }
 
 /**
@@ -38,7 +41,11 @@ export function notAWriter({ author }: SignedEntry): Failure {
  * signature is checked next.
  * @param held the entries that the key has
  */
-export function refusalOfPut(key: Key, held: Room, put: readonly SignedEntry[]): Failure | undefined {
+export function refusalOfPut(
+  key: Key,
+  held: Room,
+  put: readonly SignedEntry[]
+): Failure | undefined {
   if (put.some(({ author }) => isWeakKey(author))) return WEAK_KEY
   // A stored signature with other contents is refused later, as a forgery.
   const added = put.filter((entry) => held.rivalOf(entry)?.signature !== entry.signature)
@@ -47,11 +54,13 @@ export function refusalOfPut(key: Key, held: Room, put: readonly SignedEntry[]):
   const standing = (entry: SignedEntry, seq = entry.seq) =>
     standingOf(signedKey(key), rules, { ...entry, seq })
   // An author whose clock is behind has to sign again, or the entry would count as one from before its present rights.
-  if (put.some((entry) => standing(entry) !== standing(entry, Number.POSITIVE_INFINITY))) return SUPERSEDED
+  if (put.some((entry) => standing(entry) !== standing(entry, Number.POSITIVE_INFINITY)))
+    return SUPERSEDED
   const stranger = put.find((entry) => standing(entry) === 'stranger')
   if (stranger !== undefined) return notAWriter(stranger)
   const latest = new Set(latestEntries(put).map(({ signature }) => signature))
-  if (put.some((entry) => held.isSuperseded(entry) || !latest.has(entry.signature))) return SUPERSEDED
+  if (put.some((entry) => held.isSuperseded(entry) || !latest.has(entry.signature)))
+    return SUPERSEDED
   const ofGuests = added.filter((entry) => standing(entry) === 'guest')
   if (ofGuests.length > GUEST_ENTRIES_PER_PUT) return tooMany(ofGuests.length)
   return refusalForRoom(key, held, put) ?? (ofGuests.some(isPadded) ? PADDED : undefined)
@@ -75,7 +84,11 @@ export function refusalForRoom(
   if (allowed === undefined) return undefined
   const authors = new Set(put.map(({ author }) => author))
   const guestsIn = (entries: readonly SignedEntry[]) =>
-    guestsOf(signedKey(key), rules, latestEntries(entries.filter(({ author }) => authors.has(author))))
+    guestsOf(
+      signedKey(key),
+      rules,
+      latestEntries(entries.filter(({ author }) => authors.has(author)))
+    )
   const earlier = [...held.entries(), ...others]
   const before = new Map(guestsIn(earlier).map(({ author, bytes }) => [author, bytes]))
   const over = guestsIn([...earlier, ...put]).find(
@@ -100,7 +113,9 @@ function isPadded({ kind, body }: SignedEntry): boolean {
   if (kind !== 'value' || body.length <= PADDING.bytes) return false
   try {
     const compact = JSON.stringify(toJson(boxedFromJson(parseJsonText(body, 'the value'))))
-    return body.replace(/\\u[\da-f]{4}/gi, '_').length > PADDING.factor * compact.length + PADDING.bytes
+    return (
+      body.replace(/\\u[\da-f]{4}/gi, '_').length > PADDING.factor * compact.length + PADDING.bytes
+    )
   } catch (error) {
     // An entry that cannot be parsed is refused with this error's message when it is validated.
     if (error instanceof ModelError) return false
@@ -121,7 +136,8 @@ const WEAK_SIGNATURE: Failure = {
 
 const PADDED: Failure = {
   code: 'REFUSED',
-  message: 'the JSON of a guest’s entry is far longer than its value needs; write it without padding'
+  message:
+    'the JSON of a guest’s entry is far longer than its value needs; write it without padding'
 }
 
 function tooMany(used: number): Failure {

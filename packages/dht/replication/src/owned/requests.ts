@@ -68,10 +68,12 @@ export class OwnedRequests {
   /** @param from the address of the client */
   start(request: ClientRequest, from: string | undefined, answer: Answer): void {
     const { op: _, key, ...terms } = request
-    const hasOnly = (...names: string[]): boolean => Object.keys(terms).every((name) => names.includes(name))
+    const hasOnly = (...names: string[]): boolean =>
+      Object.keys(terms).every((name) => names.includes(name))
     // A lying node can answer quickly with an old version. So a watcher's get, which follows the report of a newer one, waits for all homes.
     const everyone = Object.keys(terms).length > 0
-    if (request.op === 'get' && hasOnly('everyHome', 'watching')) this.#get(key, everyone, from, answer)
+    if (request.op === 'get' && hasOnly('everyHome', 'watching'))
+      this.#get(key, everyone, from, answer)
     else if (request.op === 'put' && (hasOnly('value') || request.restored !== undefined))
       this.#put(request, from, answer)
     else answer({ ok: false, failure: UNSUPPORTED })
@@ -88,7 +90,9 @@ export class OwnedRequests {
   #read(key: Key, scope: ReadScope, answer: Answer, found: (read: ReadObject) => void): void {
     const turn = this.#nextTurn--
     this.#reads.set(turn, (effect) =>
-      effect.type === 'unread' ? answer({ ok: false, failure: effect.failure }) : found(effect.reconciled)
+      effect.type === 'unread'
+        ? answer({ ok: false, failure: effect.failure })
+        : found(effect.reconciled)
     )
     const quorum = this.#init.standings.smallerQuorum
     this.#init.read(turn, key, { ...scope, ...(quorum && { quorum }) })
@@ -122,39 +126,50 @@ export class OwnedRequests {
     const entries = entriesOfPut(key, value ?? restored?.siblings[0]?.state ?? new Uint8Array(0))
     if ('code' in entries) return refuse(entries)
     const isImport = restored !== undefined
-    this.#read(key, { everyone: false, maybeNew: true, narrow: true }, answer, ({ record, list }) => {
-      const work = isImport
-        ? verifier.joinImport(key, record, entries)
-        : verifier.joinPut(key, record, entries)
-      verifier.run(work, { from, isLate: () => !isImport && now() >= until }, (joined) => {
-        if ('code' in joined) return refuse(joined)
-        const refusal =
-          refusalOf(entries, joined, isImport) ??
-          (isImport ? undefined : crowdedOut(key, entries, joined, put))
-        if (refusal !== undefined) return refuse(refusal)
-        const overShare = this.#charge(isImport ? undefined : from, record, joined.record)
-        if (overShare !== undefined) return answer({ ok: false, failure: overShare })
-        put.written = entries
-        for (const other of puts) other.concurrent.push(...entries)
-        const [version] = joined.record.siblings
-        const written =
-          version === undefined
-            ? { dots: [] }
-            : { dots: [version.dot], value: version.state, entries: joined.kept.entries() }
-        this.#write(key, joined, entries, list, until, (failure) =>
-          answer(
-            failure ? { ok: false, failure } : { ...this.#success(joined.record), op: 'put', ...written }
+    this.#read(
+      key,
+      { everyone: false, maybeNew: true, narrow: true },
+      answer,
+      ({ record, list }) => {
+        const work = isImport
+          ? verifier.joinImport(key, record, entries)
+          : verifier.joinPut(key, record, entries)
+        verifier.run(work, { from, isLate: () => !isImport && now() >= until }, (joined) => {
+          if ('code' in joined) return refuse(joined)
+          const refusal =
+            refusalOf(entries, joined, isImport) ??
+            (isImport ? undefined : crowdedOut(key, entries, joined, put))
+          if (refusal !== undefined) return refuse(refusal)
+          const overShare = this.#charge(isImport ? undefined : from, record, joined.record)
+          if (overShare !== undefined) return answer({ ok: false, failure: overShare })
+          put.written = entries
+          for (const other of puts) other.concurrent.push(...entries)
+          const [version] = joined.record.siblings
+          const written =
+            version === undefined
+              ? { dots: [] }
+              : { dots: [version.dot], value: version.state, entries: joined.kept.entries() }
+          this.#write(key, joined, entries, list, until, (failure) =>
+            answer(
+              failure
+                ? { ok: false, failure }
+                : { ...this.#success(joined.record), op: 'put', ...written }
+            )
           )
-        )
-      })
-    })
+        })
+      }
+    )
   }
 
   /**
    * Charges the growth to the client's share of the storage. Homes do not learn the client's address, so this node's own storage is checked instead of
    * theirs.
    */
-  #charge(address: string | undefined, before: ObjectRecord, after: ObjectRecord): Failure | undefined {
+  #charge(
+    address: string | undefined,
+    before: ObjectRecord,
+    after: ObjectRecord
+  ): Failure | undefined {
     if (address === undefined) return undefined
     const growth = difference({ record: before, local: null }, { record: after, local: null })
     return this.#init.trees.storage.chargeVisitor(sourceOf(address), growth)
@@ -169,7 +184,8 @@ export class OwnedRequests {
     until: Millis,
     done: (failure?: Failure) => void
   ): void {
-    const { self, options, standings, n, handoff, replica, remote, counts, now, verifier } = this.#init
+    const { self, options, standings, n, handoff, replica, remote, counts, now, verifier } =
+      this.#init
     const quorum = standings.smallerQuorum ?? options.quorum
     const unmet = tooFewNodes(list, quorum)
     if (unmet !== undefined) {

@@ -58,7 +58,9 @@ export class Room {
 
   /** The earliest first. Only weak keys can sign two entries alike, and all replicas must order those too. */
   entries(): readonly SignedEntry[] {
-    this.#sorted ??= this.#list.toSorted((a, b) => compareEntries(a, b) || (slotOf(a) < slotOf(b) ? -1 : 1))
+    this.#sorted ??= this.#list.toSorted(
+      (a, b) => compareEntries(a, b) || (slotOf(a) < slotOf(b) ? -1 : 1)
+    )
     return this.#sorted
   }
 
@@ -68,13 +70,17 @@ export class Room {
 
   /** The latest rules, once these entries have arrived. They are `this.rules` itself unless those are replaced. */
   rulesWith(entries: readonly SignedEntry[]): SignedRules {
-    const later = entries.filter((one) => one.kind === 'rules' && !this.isSuperseded(one) && !this.has(one))
+    const later = entries.filter(
+      (one) => one.kind === 'rules' && !this.isSuperseded(one) && !this.has(one)
+    )
     return later.length === 0 ? this.rules : rulesOf(later)
   }
 
   has(entry: SignedEntry): boolean {
     const rival = this.rivalOf(entry)
-    return rival?.kind === entry.kind && rival.body === entry.body && compareEntries(rival, entry) === 0
+    return (
+      rival?.kind === entry.kind && rival.body === entry.body && compareEntries(rival, entry) === 0
+    )
   }
 
   /** The entry with the same author and name. */

@@ -131,7 +131,8 @@ export class EntryVerifier {
   run<T>(work: Work<T>, asker: Asker, done: (result: T | Failure) => void, refusal?: string): void {
     const step = work.next(refusal)
     if (step.done) return done(step.value)
-    if (asker.isLate?.()) return done(busy('the request has run out of time; a retry continues its work'))
+    if (asker.isLate?.())
+      return done(busy('the request has run out of time; a retry continues its work'))
     const id = this.#nextQuestion++
     this.#waiting.set(id, (verdict) =>
       'fault' in verdict ? done(busy(verdict.fault)) : this.run(work, asker, done, verdict.refusal)
@@ -163,7 +164,11 @@ export class EntryVerifier {
   }
 
   /** The entries of another node's record that the copy could accept. No work is spent on the others. */
-  *sift(key: Key, { siblings: [only, ...more] }: ObjectRecord, copy: ObjectRecord): Work<Offer | Failure> {
+  *sift(
+    key: Key,
+    { siblings: [only, ...more] }: ObjectRecord,
+    copy: ObjectRecord
+  ): Work<Offer | Failure> {
     if (only === undefined) return { entries: [], refusals: [] }
     const sent = more.length > 0 ? MALFORMED : entriesOfRecord(key, only.state)
     if ('code' in sent) return sent
@@ -214,7 +219,8 @@ export class EntryVerifier {
     const permitted: SignedEntry[] = []
     for (const entry of entries) {
       const isAccepted = alike.some(
-        (version) => version.has(entry) && standingOf(signedKey(key), version.rules, entry) === 'guest'
+        (version) =>
+          version.has(entry) && standingOf(signedKey(key), version.rules, entry) === 'guest'
       )
       const refusal = yield* this.#refusalOf(key, rules, entry, isAccepted)
       if (refusal === undefined) permitted.push(entry)
@@ -239,15 +245,22 @@ export class EntryVerifier {
     if (refusal !== undefined) return refusal
     const rules = held.rulesWith(put)
     for (const entry of rulesFirst(put)) {
-      const failure = (yield* this.#failureOf(key, rules, entry)) ?? (yield* loadFailureOf(key, entry))
+      const failure =
+        (yield* this.#failureOf(key, rules, entry)) ?? (yield* loadFailureOf(key, entry))
       if (failure !== undefined) return failure
     }
     const joined = yield* this.join(key, settled, put)
-    return (rules.validator === held.rules.validator ? undefined : faultyValidator(joined)) ?? joined
+    return (
+      (rules.validator === held.rules.validator ? undefined : faultyValidator(joined)) ?? joined
+    )
   }
 
   /** A join with the entries of an export, which may have been superseded or revoked since. */
-  *joinImport(key: Key, record: ObjectRecord, entries: readonly SignedEntry[]): Work<Joined | Failure> {
+  *joinImport(
+    key: Key,
+    record: ObjectRecord,
+    entries: readonly SignedEntry[]
+  ): Work<Joined | Failure> {
     for (const entry of entries) {
       const failure = this.#isAuthentic(key, entry) ? yield* loadFailureOf(key, entry) : FORGED
       if (failure !== undefined) return failure
@@ -385,7 +398,12 @@ function entriesOfRecord(key: Key, state: EncodedValue): SignedEntry[] | Failure
 }
 
 /** Why a copy with this room would not take the entry, even if it is authentic. */
-function obstacleTo(key: Key, rules: SignedRules, room: Room, entry: SignedEntry): Failure | undefined {
+function obstacleTo(
+  key: Key,
+  rules: SignedRules,
+  room: Room,
+  entry: SignedEntry
+): Failure | undefined {
   if (standingOf(signedKey(key), rules, entry) === 'stranger') return notAWriter(entry)
   if (room.isSuperseded(entry)) return SUPERSEDED
   return room.fits(entry) ? undefined : FULL

@@ -44,7 +44,8 @@ export function listBusyCells(
         for (const [key, digest] of keys ?? [])
           ofCell?.set(key, (ofCell.get(key) ?? new Map()).set(home, digest))
       }
-      if (--pending === 0) done(new Map([...copies].map(([cell, keys]) => [cell, differing(cell, keys)])))
+      if (--pending === 0)
+        done(new Map([...copies].map(([cell, keys]) => [cell, differing(cell, keys)])))
     })
   }
 }
@@ -59,7 +60,9 @@ export function countStuck(homes: readonly NodeId[], earlier: Differing, later: 
 
 function differing({ homes }: Cell, keys: Differing): Differing {
   return new Map(
-    [...keys].filter(([, digests]) => digests.size < homes.length || new Set(digests.values()).size > 1)
+    [...keys].filter(
+      ([, digests]) => digests.size < homes.length || new Set(digests.values()).size > 1
+    )
   )
 }
 
@@ -78,7 +81,8 @@ function listAt(
   const bits = regionBits(region)
   const found = new Map<Region, Map<Key, string>>()
   // A faulty home could offer further pages for ever.
-  let pagesLeft = 2 * (Math.ceil(objectsIn(cells) / LISTED_KEYS) + Math.ceil(cells.length / COMPARED_REGIONS))
+  let pagesLeft =
+    2 * (Math.ceil(objectsIn(cells) / LISTED_KEYS) + Math.ceil(cells.length / COMPARED_REGIONS))
   const listFrom = (at: number, after?: Key): void => {
     const regions = cells.slice(at, at + COMPARED_REGIONS).map((cell) => cell.region)
     if (regions.length === 0) return done(found)

@@ -50,7 +50,11 @@ interface FoundKey {
   record?: ObjectRecord
 }
 
-export function collect(init: BackgroundParts, wanted: Collection, done: (page: Collected) => void): void {
+export function collect(
+  init: BackgroundParts,
+  wanted: Collection,
+  done: (page: Collected) => void
+): void {
   if (wanted.only !== undefined) return collectOne(init, wanted.only, wanted.nodes, done)
   const nodes = [init.self, ...wanted.nodes.filter((node) => node !== init.self)]
   const silent = new Set<NodeId>()
@@ -80,7 +84,9 @@ export function collect(init: BackgroundParts, wanted: Collection, done: (page: 
         objects,
         unread,
         silent: [...silent],
-        ns: wanted.ns.filter((n) => pages.some((found) => found.n === n && found.page.keys.length > 0)),
+        ns: wanted.ns.filter((n) =>
+          pages.some((found) => found.n === n && found.page.keys.length > 0)
+        ),
         ...(more === undefined ? {} : { more })
       })
     }
@@ -136,7 +142,9 @@ function isInOrder({ keys }: Page<Placed>, after: Key | undefined): boolean {
     ...(after === undefined ? [] : [positionOf(after)]),
     ...keys.map(({ position }) => position)
   ]
-  return positions.slice(1).every((position, at) => compareBits64(positions[at] as Bits64, position) <= 0)
+  return positions
+    .slice(1)
+    .every((position, at) => compareBits64(positions[at] as Bits64, position) <= 0)
 }
 
 /** The listed keys up to `end`, in the order of their positions. */
@@ -149,8 +157,15 @@ function findKeys(
   for (const { node, page } of pages) {
     for (const { key, digest, position, bytes } of page.keys) {
       if (last !== undefined && compareBits64(position, last) > 0) break
-      const { holders } = found.getOrInsertComputed(key, () => ({ key, position, bytes, holders: [] }))
-      const same = holders.find((group) => group.digest && compareBits64(group.digest, digest) === 0)
+      const { holders } = found.getOrInsertComputed(key, () => ({
+        key,
+        position,
+        bytes,
+        holders: []
+      }))
+      const same = holders.find(
+        (group) => group.digest && compareBits64(group.digest, digest) === 0
+      )
       if (same === undefined) holders.push({ digest, nodes: [node] })
       else same.nodes.push(node)
     }
@@ -176,7 +191,11 @@ function batchesOf(keys: readonly FoundKey[]): Batch[] {
     const node = holders[0]?.nodes[0]
     if (node === undefined || holders.length > 1 || bytes > SMALL_BYTES || isOwned(key)) continue
     let batch = open.get(node)
-    if (batch === undefined || batch.keys.length === LISTED_KEYS || batch.bytes + bytes > BATCH_BYTES) {
+    if (
+      batch === undefined ||
+      batch.keys.length === LISTED_KEYS ||
+      batch.bytes + bytes > BATCH_BYTES
+    ) {
       batch = { node, keys: [], bytes: 0 }
       open.set(node, batch)
       batches.push(batch)
@@ -252,7 +271,8 @@ function readMerged(
   for (const { nodes } of holders) {
     readOne(init, key, nodes, (record) => {
       // A node that lies about an owned key must not keep the valid copies out of an export.
-      if (record !== undefined || !isOwned(key)) merged = merged && record && mergeToFit(merged, record)
+      if (record !== undefined || !isOwned(key))
+        merged = merged && record && mergeToFit(merged, record)
       if (--pending > 0) return
       if (merged === undefined || !isOwned(key)) return done(merged)
       init.owned.settle(key, merged, (settled) =>

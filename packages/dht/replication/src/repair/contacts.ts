@@ -3,7 +3,14 @@
 //
 // Example: A and B acknowledge a write during a partition, and are switched off for longer than the grace time. The homes on the other side have
 // been up all along, and know nothing of the write. But A and B have not heard from them since before the write, so they keep their copies.
-import { CLOCK_SKEW_MS, LruMap, type Message, type Millis, type NodeId, type Range } from '@halley/model'
+import {
+  CLOCK_SKEW_MS,
+  LruMap,
+  type Message,
+  type Millis,
+  type NodeId,
+  type Range
+} from '@halley/model'
 
 /** A time without any message from a node, by the wall clock. */
 type Silence = readonly [from: Millis, until: Millis]
@@ -53,7 +60,10 @@ export class Contacts {
   constructor(init: ContactsInit) {
     this.#init = init
     for (const contact of init.stored?.nodes ?? [])
-      this.#contacts.set(contact.node, { ...contact, heardAt: contact.isDown ? contact.heardAt : undefined })
+      this.#contacts.set(contact.node, {
+        ...contact,
+        heardAt: contact.isDown ? contact.heardAt : undefined
+      })
   }
 
   /** The time is not known before the first input. */
@@ -74,7 +84,10 @@ export class Contacts {
   }
 
   get stored(): StoredContacts {
-    return { since: this.#since, nodes: Array.from(this.#contacts.values(), (contact) => ({ ...contact })) }
+    return {
+      since: this.#since,
+      nodes: Array.from(this.#contacts.values(), (contact) => ({ ...contact }))
+    }
   }
 
   /** @param ranges the keys that this node is a home of */
@@ -85,7 +98,8 @@ export class Contacts {
   heard(node: NodeId, message: Message): void {
     if (!ABOUT_COPIES.has(message.type)) return
     const before = this.#contacts.peek(node)
-    if (before === undefined && !this.#homes.has(node) && this.#contacts.size >= CONTACTS / 2) return
+    if (before === undefined && !this.#homes.has(node) && this.#contacts.size >= CONTACTS / 2)
+      return
     const now = this.#init.wall()
     let heardAt = Math.max(now, before?.heardAt ?? 0)
     // The writer's clock may be ahead. A version that the node has sent must not seem to be from a later silence.
@@ -171,7 +185,8 @@ export class Contacts {
   #silenceOf(node: NodeId): Silence | undefined {
     const now = this.#init.wall()
     const contact = this.#contacts.peek(node)
-    const heardAt = contact === undefined ? this.#since : (contact.heardAt ?? this.#heardBeforeStart(node))
+    const heardAt =
+      contact === undefined ? this.#since : (contact.heardAt ?? this.#heardBeforeStart(node))
     return now - heardAt > LONG_SHARE * this.#init.graceMs ? [heardAt, now] : contact?.silence
   }
 }

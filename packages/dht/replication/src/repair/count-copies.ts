@@ -11,7 +11,14 @@
 //
 // Writes in flight look like missing copies as well. So the caller passes on the count of a moment ago, and only what is still missing is counted. If the
 // lacking homes of a cell have been written meanwhile, its keys are compared one by one, which takes one more count (busy-cells.ts).
-import { COMPARED_REGIONS, type NodeId, type Range, type Ranges, type Region, regionOf } from '@halley/model'
+import {
+  COMPARED_REGIONS,
+  type NodeId,
+  type Range,
+  type Ranges,
+  type Region,
+  regionOf
+} from '@halley/model'
 import type { BackgroundParts } from '../parts.ts'
 import { type Sum, sameSum } from '../replica/hash-tree.ts'
 import { countStuck, listBusyCells } from './busy-cells.ts'
@@ -42,7 +49,8 @@ export function countCopies(
   done: (count: CopyCount) => void
 ): void {
   const { self, trees, n, isDown } = init
-  if (!trees.ready || ranges === undefined) return done({ objects: 0, unknown: 1, ...tallyMissing([]) })
+  if (!trees.ready || ranges === undefined)
+    return done({ objects: 0, unknown: 1, ...tallyMissing([]) })
   const parts = [...new Set([n, ...trees.nValues])].flatMap((size) => rangesForN(ranges, size))
   const down = new Set([...new Set(parts.flatMap(({ homes }) => homes))].filter(isDown))
   // What each other home is asked about, for each N. The keys of `asked` and `answers` are made by `nameOf`.
@@ -57,7 +65,9 @@ export function countCopies(
     const { found, ...totals } = compareCells(init, parts, answers, down)
     const busy = found.filter((cell) => hasMovedOn(cell, before?.get(cellId(cell))))
     listBusyCells(init, busy, (listed) => {
-      const cells = found.map((cell) => (listed.has(cell) ? { ...cell, differing: listed.get(cell) } : cell))
+      const cells = found.map((cell) =>
+        listed.has(cell) ? { ...cell, differing: listed.get(cell) } : cell
+      )
       done({ ...totals, ...tallyMissing(before === undefined ? cells : stillShort(cells, before)) })
     })
   }
@@ -128,7 +138,9 @@ function compareCells(
   ): void => {
     const here = trees.tree(n).sum(region)
     const queried = Math.floor(region / CELLS_OF_REGION)
-    const sums = theirs.map((sums) => sums && (sums.get(queried)?.[region % CELLS_OF_REGION] ?? here))
+    const sums = theirs.map(
+      (sums) => sums && (sums.get(queried)?.[region % CELLS_OF_REGION] ?? here)
+    )
     const fullest = fullestOf(sums)
     const isSilent = homes.some((home, at) => sums[at] === undefined && !down.has(home))
     if (fullest === undefined || isSilent) unknown++
@@ -142,12 +154,15 @@ function compareCells(
       // A home that is up but did not answer counts as complete.
       else gaps.push(home === undefined || down.has(home) ? fullest.count : 0)
     }
-    if (gaps.some((gap) => gap > 0)) found.push({ region, n, homes, objects: fullest.count, sums, gaps })
+    if (gaps.some((gap) => gap > 0))
+      found.push({ region, n, homes, objects: fullest.count, sums, gaps })
   }
   for (const part of parts) {
     const { prefix, bits, n, homes } = part
     cells += 2 ** (CELL_BITS - bits)
-    const theirs = homes.map((home) => (home === self ? NO_DIFFERENCES : answers.get(nameOf(home, n))))
+    const theirs = homes.map((home) =>
+      home === self ? NO_DIFFERENCES : answers.get(nameOf(home, n))
+    )
     const objectsHere = trees.tree(n).sum(regionOf(prefix, bits)).count
     // Usually all homes hold the same, so there is no need to look at each cell.
     if (theirs.every((sums) => sums?.size === 0) && (homes.length >= n || objectsHere === 0))

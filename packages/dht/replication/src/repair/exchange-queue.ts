@@ -150,10 +150,17 @@ export class ExchangeQueue {
     const waitMs =
       fruitless < MAX_FRUITLESS
         ? 0
-        : backoffMs(fruitless - MAX_FRUITLESS, 2 * this.#periodMs, MAX_BACKOFF_PERIODS * this.#periodMs)
+        : backoffMs(
+            fruitless - MAX_FRUITLESS,
+            2 * this.#periodMs,
+            MAX_BACKOFF_PERIODS * this.#periodMs
+          )
     const warrantedMs = Math.floor((end.rpcs + end.differing) / COST_PER_PERIOD) * this.#periodMs
     const isStuck = end.stuck > 0 && !hasFailed
-    this.#backoffs.set(peer, { fruitless, until: now + (isStuck ? Math.min(waitMs, warrantedMs) : waitMs) })
+    this.#backoffs.set(peer, {
+      fruitless,
+      until: now + (isStuck ? Math.min(waitMs, warrantedMs) : waitMs)
+    })
   }
 
   #nextUrgent(): ExchangePlan | undefined {
@@ -163,7 +170,9 @@ export class ExchangeQueue {
     const parts = [...this.#urgent.values()].filter((plan) => plan.peer === peer && plan.n === n)
     for (const part of parts) this.#urgent.delete(nameOf(part))
     if (parts.length === 1) return first
-    const regions = parts.flatMap((part) => part.regions).sort((a, b) => regionStart(a) - regionStart(b))
+    const regions = parts
+      .flatMap((part) => part.regions)
+      .sort((a, b) => regionStart(a) - regionStart(b))
     return { peer, n, regions, parts }
   }
 

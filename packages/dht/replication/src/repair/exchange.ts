@@ -138,7 +138,8 @@ export class Exchange {
       this.#hasBegunPlan = true
       this.#toCompare.push(...this.plan.regions.toReversed())
     }
-    for (let hasBegun = true; hasBegun && !this.#isOver && this.#hasWork;) hasBegun = this.#beginNext()
+    for (let hasBegun = true; hasBegun && !this.#isOver && this.#hasWork;)
+      hasBegun = this.#beginNext()
     if (!this.#isOver && this.#isIdle && !this.#hasWork) this.#end()
   }
 
@@ -170,7 +171,9 @@ export class Exchange {
   /** Keys are looked for only as far ahead as the transfers need: one page, and two round trips of the window. */
   get #mayAsk(): boolean {
     const ahead = this.#toTransfer.length + this.#pendingRpcs * LISTED_KEYS
-    return this.#hasRegions && !this.#isAtLimit && ahead < LISTED_KEYS + 2 * this.#init.throttle.window
+    return (
+      this.#hasRegions && !this.#isAtLimit && ahead < LISTED_KEYS + 2 * this.#init.throttle.window
+    )
   }
 
   get #hasRegions(): boolean {
@@ -207,7 +210,8 @@ export class Exchange {
   #ask(): void {
     const page = this.#nextPages.shift()
     const isTimeToList =
-      this.#toList.length >= REGIONS_PER_BATCH || (this.#toList.length > 0 && this.#toCompare.length === 0)
+      this.#toList.length >= REGIONS_PER_BATCH ||
+      (this.#toList.length > 0 && this.#toCompare.length === 0)
     if (page !== undefined) this.#list(page.regions, page.after)
     else if (isTimeToList) this.#list(this.#toList.splice(0, REGIONS_PER_BATCH).sort(byPosition))
     else this.#compare(this.#toCompare.splice(-REGIONS_PER_BATCH).reverse())
@@ -223,7 +227,9 @@ export class Exchange {
         this.#init.peerFetches()
       }
       if (parts?.length !== regions.length) this.#hasFailed = true
-      else for (const [at, region] of regions.entries()) this.#descend(region, parts[at] as readonly Sum[])
+      else
+        for (const [at, region] of regions.entries())
+          this.#descend(region, parts[at] as readonly Sum[])
       this.#endRpc()
     })
   }
@@ -382,10 +388,16 @@ function comparePages(
     ours.delete(key)
     if (own === undefined) differences.push({ key, there: digest, bytes: bytesOf(listed) })
     else if (compareBits64(own.digest, digest) !== 0)
-      differences.push({ key, here: own.digest, there: digest, bytes: bytesOf(own) + bytesOf(listed) })
+      differences.push({
+        key,
+        here: own.digest,
+        there: digest,
+        bytes: bytesOf(own) + bytesOf(listed)
+      })
   }
   for (const [key, own] of ours)
-    if (!isPastEnd(positionOf(key))) differences.push({ key, here: own.digest, bytes: bytesOf(own) })
+    if (!isPastEnd(positionOf(key)))
+      differences.push({ key, here: own.digest, bytes: bytesOf(own) })
   return { differences, after: end?.key }
 }
 
@@ -394,7 +406,11 @@ interface PositionedKey extends ListedKey {
 }
 
 /** Whether all keys lie in the regions, are in order, and come after `after`. */
-function isInOrder(keys: readonly PositionedKey[], regions: readonly Region[], after?: Key): boolean {
+function isInOrder(
+  keys: readonly PositionedKey[],
+  regions: readonly Region[],
+  after?: Key
+): boolean {
   if (after !== undefined && keys.at(-1)?.key === after) return false
   let before = after === undefined ? undefined : positionOf(after)
   for (const { position } of keys) {

@@ -108,7 +108,8 @@ export class Exchanges {
     const plans = this.#plans().filter((plan) => plan.peer === peer && plan.n === n)
     let lacking = 0
     for (const [region, count] of surplus)
-      if (plans.some(({ regions }) => regions.some((shared) => contains(shared, region)))) lacking += count
+      if (plans.some(({ regions }) => regions.some((shared) => contains(shared, region))))
+        lacking += count
     if (lacking < BULK_KEYS) return false
     this.#queue.makeUrgent(plans)
     this.#schedule()
@@ -215,7 +216,8 @@ export class Exchanges {
     if (there !== undefined) return this.#fetch(plan.peer, difference, done, failed)
     const onCopy = ({ record }: { record: ObjectRecord }): void =>
       this.#sendCopy(plan.peer, key, record, (outcome) => {
-        if (outcome === 'given' && plan.n > this.#init.n) this.#followLowerN(plan, difference, record, done)
+        if (outcome === 'given' && plan.n > this.#init.n)
+          this.#followLowerN(plan, difference, record, done)
         else done(outcome)
       })
     this.#init.replica.read(key, { onCopy, refused: failed }, true)
@@ -237,7 +239,10 @@ export class Exchanges {
         if (isEmptyRecord(theirs) || includes(theirs, record)) return done(outcome)
         roles.mayRead(peer, key, record, (refusal) => {
           if (refusal !== undefined) done(outcome)
-          else this.#sendCopy(peer, key, record, (given) => done(outcome === 'learned' ? outcome : given))
+          else
+            this.#sendCopy(peer, key, record, (given) =>
+              done(outcome === 'learned' ? outcome : given)
+            )
         })
       }
       // An exchange for a large N has peers that are no homes of most keys. They may neither change a copy nor be sent one.

@@ -33,11 +33,14 @@ export class FailureDetector {
    */
   rangesChanged(views: readonly Ranges[], now: Millis): void {
     const { self, n, standings, isDown } = this.#init
-    const homes = new Set(views.flatMap((ranges) => ranges.of(n + 1).flatMap((range) => range.homes)))
+    const homes = new Set(
+      views.flatMap((ranges) => ranges.of(n + 1).flatMap((range) => range.homes))
+    )
     this.#watched = [...homes].filter((node) => node !== self && standings.mayVanish(node))
     // A silent node that is no longer watched is counted as up again. From now on only the failure detector judges it.
     for (const node of this.#silent)
-      if (!homes.has(node) && this.#silent.delete(node) && !isDown(node)) this.#init.homeRanges.up(node, now)
+      if (!homes.has(node) && this.#silent.delete(node) && !isDown(node))
+        this.#init.homeRanges.up(node, now)
   }
 
   heard(node: NodeId, now: Millis): void {
@@ -51,7 +54,9 @@ export class FailureDetector {
   }
 
   deadline(): Deadline | undefined {
-    return this.#watched.length === 0 ? undefined : { at: this.#nextAt, reason: 'watch the neighbours' }
+    return this.#watched.length === 0
+      ? undefined
+      : { at: this.#nextAt, reason: 'watch the neighbours' }
   }
 
   /** Pings, and half an interval later looks who has answered. */

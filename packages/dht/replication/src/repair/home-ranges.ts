@@ -88,7 +88,9 @@ export class HomeRanges {
 
   /** All neighbours, the nearest to the key first. */
   around(key: Key): NodeId[] {
-    const nearest = nearestTo(positionOf(key).high, this.#neighbours, ({ position }) => firstWord(position))
+    const nearest = nearestTo(positionOf(key).high, this.#neighbours, ({ position }) =>
+      firstWord(position)
+    )
     return nearest.map(({ id }) => id)
   }
 
@@ -196,7 +198,9 @@ export class XorRanges implements Ranges {
   }
 
   of(n: number): readonly Range[] {
-    return this.#ranges.getOrInsertComputed(n, () => this.find(n, (homes) => homes.includes(this.#self)))
+    return this.#ranges.getOrInsertComputed(n, () =>
+      this.find(n, (homes) => homes.includes(this.#self))
+    )
   }
 
   everywhere(n: number): readonly Range[] {
@@ -207,7 +211,8 @@ export class XorRanges implements Ranges {
   get #isLarge(): boolean {
     const own = this.#nodes.find(({ id }) => id === this.#self)
     const radius = (KEY_SPACE_END * REPLICAS) / (2 * SURVEYED_NODES)
-    const near = own === undefined ? [] : this.#nodes.filter(({ word }) => (word ^ own.word) >>> 0 < radius)
+    const near =
+      own === undefined ? [] : this.#nodes.filter(({ word }) => (word ^ own.word) >>> 0 < radius)
     return this.#nodes.length > SURVEYED_NODES || near.length > REPLICAS
   }
 
@@ -215,7 +220,8 @@ export class XorRanges implements Ranges {
     const ranges = this.#withOutsider.getOrInsertComputed(n, () =>
       this.of(n).filter(({ outsider }) => outsider !== undefined)
     )
-    return ranges.find(({ prefix, bits }) => inRegion(regionOf(prefix, bits), positionOf(key)))?.outsider
+    return ranges.find(({ prefix, bits }) => inRegion(regionOf(prefix, bits), positionOf(key)))
+      ?.outsider
   }
 
   /** @param isWanted whether ranges with these homes are wanted. Also called with the candidates of an undecided part, to prune it. */
@@ -231,22 +237,27 @@ export class XorRanges implements Ranges {
     const isFull = (): boolean => found.length >= MAX_RANGES
     const mayHaveWanted = (part: Part): boolean =>
       !isFull() && (hasWanted(part) || crowds.some((crowd) => mayBeOn(crowd, part)))
-    this.#split({ prefix: 0, bits: 0, nearer: [], open: this.#nodes }, n, mayHaveWanted, (range) => {
-      const crowd = crowds.find((crowd) => range.homes.every((id) => crowd.has(id)))
-      if (crowd === undefined) return void (isWanted(range.homes) && found.push(range))
-      // All homes share a machine. The prefix narrows the other nodes down to the candidates for the outsider, which is then found as one more home.
-      const { prefix, bits, homes } = range
-      let open: readonly PositionedNode[] = this.#nodes.filter(({ id }) => !crowd.has(id))
-      for (let at = 0; at < bits; at++) {
-        const [near, far] = splitByBit(open, at, (prefix >>> (bits - 1 - at)) & 1)
-        open = near.length > 0 ? near : far
+    this.#split(
+      { prefix: 0, bits: 0, nearer: [], open: this.#nodes },
+      n,
+      mayHaveWanted,
+      (range) => {
+        const crowd = crowds.find((crowd) => range.homes.every((id) => crowd.has(id)))
+        if (crowd === undefined) return void (isWanted(range.homes) && found.push(range))
+        // All homes share a machine. The prefix narrows the other nodes down to the candidates for the outsider, which is then found as one more home.
+        const { prefix, bits, homes } = range
+        let open: readonly PositionedNode[] = this.#nodes.filter(({ id }) => !crowd.has(id))
+        for (let at = 0; at < bits; at++) {
+          const [near, far] = splitByBit(open, at, (prefix >>> (bits - 1 - at)) & 1)
+          open = near.length > 0 ? near : far
+        }
+        const isNeeded = (part: Part): boolean => !isFull() && hasWanted(part)
+        this.#split({ prefix, bits, nearer: homes, open }, n + 1, isNeeded, (part) => {
+          const outsider = part.homes.find((id) => !crowd.has(id)) as NodeId
+          if (isWanted(part.homes)) found.push({ ...part, outsider })
+        })
       }
-      const isNeeded = (part: Part): boolean => !isFull() && hasWanted(part)
-      this.#split({ prefix, bits, nearer: homes, open }, n + 1, isNeeded, (part) => {
-        const outsider = part.homes.find((id) => !crowd.has(id)) as NodeId
-        if (isWanted(part.homes)) found.push({ ...part, outsider })
-      })
-    })
+    )
     return found
   }
 
@@ -257,7 +268,12 @@ export class XorRanges implements Ranges {
     return [...machines.values()].filter(({ length }) => length >= n).map((nodes) => new Set(nodes))
   }
 
-  #split(part: Part, n: number, isNeeded: (part: Part) => boolean, found: (range: Range) => void): void {
+  #split(
+    part: Part,
+    n: number,
+    isNeeded: (part: Part) => boolean,
+    found: (range: Range) => void
+  ): void {
     const { prefix, bits, nearer, open } = part
     const need = n - nearer.length
     if (!isNeeded(part)) return

@@ -162,10 +162,20 @@ export class Inheritance {
     if (mayExport(options, from)) return inherit(doubt, from)
     const isHome = this.#present.some(({ id }) => id === from) || standings.leaving.includes(from)
     const count = this.#claims.filter(({ teller }) => teller.id === from).length
-    if (word === undefined || !isHome || count >= DOUBTS_OF_A_NODE || this.#claims.length >= TELLERS) return
+    if (
+      word === undefined ||
+      !isHome ||
+      count >= DOUBTS_OF_A_NODE ||
+      this.#claims.length >= TELLERS
+    )
+      return
     this.#claims.push({ teller: { id: from, word }, doubt, until: now() + CLAIM_MS })
     this.wake()
-    if (!this.#saysNew && (!isRestarted || this.#arrivedAt !== undefined) && this.#isWithin(TRANSITION_MS)) {
+    if (
+      !this.#saysNew &&
+      (!isRestarted || this.#arrivedAt !== undefined) &&
+      this.#isWithin(TRANSITION_MS)
+    ) {
       this.#saysNew = true
       for (const id of this.#heirs.keys()) send(id, notice('new'))
     }
@@ -199,14 +209,19 @@ export class Inheritance {
   passOn(settledMs: Millis): void {
     const { tenures, now, wall, send } = this.#init
     const doubts = this.#init.doubts(settledMs)
-    this.#passAt = doubts === undefined && this.#claims.length === 0 ? undefined : now() + ARRIVAL_MS
+    this.#passAt =
+      doubts === undefined && this.#claims.length === 0 ? undefined : now() + ARRIVAL_MS
     const latest = (doubts ?? []).toSorted((a, b) => b.at - a.at).slice(0, DOUBTS_OF_A_NODE)
     const texts = latest.map((doubt) => JSON.stringify(doubt))
     for (const [id, told] of this.#heirs) {
       if (now() - (tenures.upSince(id) ?? now()) < settledMs) continue
       for (const [index, { at, missing, ids, spans }] of latest.entries()) {
         if (told.includes(texts[index] as string)) continue
-        const details = { ageMs: wall() - at, homes: missing.join(' '), keys: spans.flat().join(' ') }
+        const details = {
+          ageMs: wall() - at,
+          homes: missing.join(' '),
+          keys: spans.flat().join(' ')
+        }
         send(id, notice('doubt', { ...details, nodes: writeIds(ids) }))
       }
       this.#heirs.set(id, texts)
@@ -220,7 +235,10 @@ export class Inheritance {
     for (const [id, ofTeller] of Map.groupBy(claims, ({ teller }) => teller.id)) {
       const isLater = (node: NodeId): boolean => {
         if (node === self)
-          return standings.isNew(self) || (this.#arrivedAt !== undefined && this.#isWithin(TRANSITION_MS))
+          return (
+            standings.isNew(self) ||
+            (this.#arrivedAt !== undefined && this.#isWithin(TRANSITION_MS))
+          )
         const hasSaidNew = now() < (this.#newcomers.peek(node) ?? 0)
         const cameAfterTeller = standings.leaving.includes(id) || standings.cameAfter(node, id)
         return hasSaidNew || (standings.isLatecomer(node) && cameAfterTeller)
@@ -244,18 +262,27 @@ export class Inheritance {
 /** Parses what `passOn` has sent, such as `{ ageMs: 9000, homes: '17 42 99', keys: '0 8 16 20' }`: two bounds for each span. Undefined if it is malformed. */
 function readDoubt(details: Failure['details'], wall: Millis): Doubt | undefined {
   const numbers = (text: unknown): number[] => String(text).split(' ').map(Number)
-  const [ageMs, missing, bounds] = [Number(details?.ageMs), numbers(details?.homes), numbers(details?.keys)]
+  const [ageMs, missing, bounds] = [
+    Number(details?.ageMs),
+    numbers(details?.homes),
+    numbers(details?.keys)
+  ]
   const isAscending = bounds.every((bound, at) => bound > (bounds[at - 1] ?? -1))
   if (!(ageMs >= 0) || ![...missing, ...bounds].every(Number.isSafeInteger)) return undefined
   if (!isAscending || bounds.length % 2 > 0 || bounds.length > 2 * SPANS) return undefined
-  const spans = bounds.flatMap((from, at): Span[] => (at % 2 > 0 ? [] : [[from, bounds[at + 1] as number]]))
+  const spans = bounds.flatMap((from, at): Span[] =>
+    at % 2 > 0 ? [] : [[from, bounds[at + 1] as number]]
+  )
   return { at: wall - ageMs, missing, ids: readIds(details?.nodes), spans }
 }
 
 // ── spans ──
 
 /** The key ranges that `self` would be a home of, if these were all nodes. */
-export function rangesAmong(self: NodeId, nodes: readonly (Placed & { machine?: string })[]): XorRanges {
+export function rangesAmong(
+  self: NodeId,
+  nodes: readonly (Placed & { machine?: string })[]
+): XorRanges {
   const bytesOf = (word: Word) => Uint8Array.of(word >>> 24, word >>> 16, word >>> 8, word)
   const neighbours = nodes.map((node) => ({ ...node, position: bytesOf(node.word) }))
   return new XorRanges(self, neighbours)
@@ -279,7 +306,9 @@ export function union(spans: readonly Span[]): Span[] {
 
 function intersection(some: readonly Span[], others: readonly Span[]): Span[] {
   return some
-    .flatMap((one) => others.map((other): Span => [Math.max(one[0], other[0]), Math.min(one[1], other[1])]))
+    .flatMap((one) =>
+      others.map((other): Span => [Math.max(one[0], other[0]), Math.min(one[1], other[1])])
+    )
     .filter(([from, to]) => from < to)
     .slice(0, SPANS)
 }

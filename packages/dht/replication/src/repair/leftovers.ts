@@ -94,7 +94,8 @@ export class Leftovers {
   get count(): number {
     const { trees } = this.#init
     let count = 0
-    for (const n of trees.nValues) for (const gap of this.#gaps(n)) count += trees.tree(n).sum(gap).count
+    for (const n of trees.nValues)
+      for (const gap of this.#gaps(n)) count += trees.tree(n).sum(gap).count
     return count
   }
 
@@ -136,7 +137,10 @@ export class Leftovers {
 
   get #isSweeping(): boolean {
     return (
-      this.#isListing || this.#checking.size > 0 || this.#listings.length > 0 || this.#candidates.length > 0
+      this.#isListing ||
+      this.#checking.size > 0 ||
+      this.#listings.length > 0 ||
+      this.#candidates.length > 0
     )
   }
 
@@ -218,13 +222,19 @@ export class Leftovers {
   }
 
   // If some homes are down, the others are still given what they lack. The copy is dropped only when all homes have it, or it is obsolete.
-  #askHomes(candidate: Candidate, homes: readonly NodeId[], up: readonly NodeId[], down: number): void {
+  #askHomes(
+    candidate: Candidate,
+    homes: readonly NodeId[],
+    up: readonly NodeId[],
+    down: number
+  ): void {
     const { self, replica, vouching, standings, isVisitor } = this.#init
     const { key, n } = candidate
     replica.read(key, {
       refused: () => this.#done(candidate),
       onCopy: ({ record }) => {
-        const isStillCandidate = (ownQuorum(record)?.n ?? this.#init.n) === n && !isEmptyRecord(record)
+        const isStillCandidate =
+          (ownQuorum(record)?.n ?? this.#init.n) === n && !isEmptyRecord(record)
         if (!isStillCandidate) return this.#done(candidate)
         vouching.askAll(up, down, { n, key, record }, (confirmation) => {
           if (confirmation === 'obsolete') {
@@ -237,7 +247,8 @@ export class Leftovers {
           // A leftover that no home has superseded is still of use: at the outsider, and while the homes may not stay (step 4).
           const isReserve = confirmation === 'yes' && !isVisitor()
           if (isReserve && this.#ranges?.outsiderOf?.(n, key) === self) return this.#done(candidate)
-          if (isReserve && !homes.every((home) => standings.hasProved(home))) return this.#done(candidate)
+          if (isReserve && !homes.every((home) => standings.hasProved(home)))
+            return this.#done(candidate)
           this.#confirmHomes(candidate, homes, record)
         })
       }
@@ -257,7 +268,8 @@ export class Leftovers {
     const askedAt = now()
     preferences.find(key, askedAt, (list) => {
       if (now() - askedAt > options.preferenceAgeMs) return this.#done(candidate)
-      if (!this.#homesOn(list, n).every((home) => homes.includes(home))) return this.#done(candidate)
+      if (!this.#homesOn(list, n).every((home) => homes.includes(home)))
+        return this.#done(candidate)
       leases.vouched(key)
       this.#drop(candidate, record, setsAside)
     })
@@ -272,7 +284,11 @@ export class Leftovers {
       if (++this.#dropped === BULK_KEYS) this.#sweepAt = Math.min(this.#sweepAt, now() + REPEAT_MS)
       this.#done(candidate)
     }
-    replica.write(key, { forget: record, setsAside }, { stored, refused: () => this.#done(candidate) })
+    replica.write(
+      key,
+      { forget: record, setsAside },
+      { stored, refused: () => this.#done(candidate) }
+    )
   }
 
   #done(candidate: Candidate): void {

@@ -108,13 +108,17 @@ export class Absence {
     if (wall - seenAt > graceMs) this.#beginDoubt(seenAt, false)
     const heardAt = this.#heardAt ?? wall
     // The node has been cut off. A doubt that began at `heardAt` or later covers this silence already.
-    if (wall - heardAt > graceMs && (this.#doubt?.since ?? 0) < heardAt) this.#beginDoubt(heardAt, true)
+    if (wall - heardAt > graceMs && (this.#doubt?.since ?? 0) < heardAt)
+      this.#beginDoubt(heardAt, true)
     this.#noteSilence(seenAt, wall)
     this.#seenAt = Math.max(seenAt, wall)
     const everyMs = this.#everyMs
     const nextWriteAt = this.#nextWriteAt ?? now
     // The monotonic clock may stop while the machine sleeps. The wall clock then reveals the pause.
-    if (this.#nextWriteAt !== undefined && (now > nextWriteAt + everyMs || wall > seenAt + 2 * everyMs)) {
+    if (
+      this.#nextWriteAt !== undefined &&
+      (now > nextWriteAt + everyMs || wall > seenAt + 2 * everyMs)
+    ) {
       this.#resumedAt = now
       resumed()
     }
@@ -136,7 +140,8 @@ export class Absence {
     this.running(now, wall)
     // A node that has never heard from another one has nothing to doubt, but it has been away ever since it was created.
     const wasAway =
-      this.#doubt !== undefined || (this.#heardAt === undefined && wall - this.since > this.#init.graceMs)
+      this.#doubt !== undefined ||
+      (this.#heardAt === undefined && wall - this.since > this.#init.graceMs)
     // The first contact is recorded at once. After a crash, the node would otherwise believe that it has always been alone, and doubt nothing.
     if (this.#heardAt === undefined && this.#nextWriteAt !== undefined) this.#nextWriteAt = now
     this.#heardAt = Math.max(this.#heardAt ?? wall, wall)
@@ -161,7 +166,9 @@ export class Absence {
 
   /** Whether the node has had time to find its neighbours again, or has never had any. */
   knowsHomes(now: Millis): boolean {
-    return this.#heardAt === undefined || (this.#isInTouch && now >= this.#inTouchAt + NEIGHBOURS_MS)
+    return (
+      this.#heardAt === undefined || (this.#isInTouch && now >= this.#inTouchAt + NEIGHBOURS_MS)
+    )
   }
 
   // Updates `#homeOfAllAt`. A node that is cut off is the home of every key, which must not count. So it has to hear from another node between two uptime
@@ -315,7 +322,8 @@ export class Quarantine {
   /** Whether the other homes have to be asked about the copy before it is used. */
   doubts(key: Key, record: ObjectRecord): boolean {
     const { doubt } = this.#init.absence
-    if (doubt === undefined || isEmptyRecord(record) || this.#trusted.get(key) === 'good') return false
+    if (doubt === undefined || isEmptyRecord(record) || this.#trusted.get(key) === 'good')
+      return false
     // Only a signed deletion ends an owned key, and that is never forgotten.
     if (isOwned(key)) return false
     if (this.#init.mayBeOnlyCopy(record)) return false
@@ -323,7 +331,8 @@ export class Quarantine {
     // absence, too.
     const cutoff = doubt.since + this.#init.options.graceMs / 2
     return (
-      endOfLife(record) === undefined && record.siblings.every((version) => clientTimeOf(version) < cutoff)
+      endOfLife(record) === undefined &&
+      record.siblings.every((version) => clientTimeOf(version) < cutoff)
     )
   }
 
@@ -365,7 +374,13 @@ export class Quarantine {
   #ask(key: Key, copy: Copy, homes: readonly NodeId[]): void {
     const { n, replica, absence, counts, now, isDown } = this.#init
     const knowsHomes = absence.knowsHomes(now())
-    const subject = { homes, n, key, record: copy.record, awaySince: () => absence.doubt?.since ?? 0 }
+    const subject = {
+      homes,
+      n,
+      key,
+      record: copy.record,
+      awaySince: () => absence.doubt?.since ?? 0
+    }
     surveyHomes(this.#init, subject, (survey) => {
       const { isKnown, isConfirmed, isSuperseded, silent } = survey
       if (isSuperseded) this.#usedSupersededAt = now()
@@ -383,7 +398,8 @@ export class Quarantine {
       // A home that is up and silent may be a witness, which is just trying to fetch this copy.
       const isUncontested = witnesses === 0 && silent <= homes.filter(isDown).length
       const canSpareSilent = isUncontested && (isKnown || homes.length < WITNESSES)
-      if (isComplete || canSpareSilent) return this.#trust(key, copy, knowsHomes ? trust : 'provisional')
+      if (isComplete || canSpareSilent)
+        return this.#trust(key, copy, knowsHomes ? trust : 'provisional')
       this.#refuse(key)
     })
   }
@@ -396,7 +412,10 @@ export class Quarantine {
     const { options, isStranger, confirmedTime } = this.#init
     if (options.isOpenNetwork && witnesses === 0) return 0
     const joinedBy = (confirmedTime() ?? 0) - options.graceMs
-    return witnesses + latecomers.filter(({ home, since }) => since <= joinedBy && isStranger(home)).length
+    return (
+      witnesses +
+      latecomers.filter(({ home, since }) => since <= joinedBy && isStranger(home)).length
+    )
   }
 
   /**

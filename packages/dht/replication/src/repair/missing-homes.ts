@@ -1,6 +1,14 @@
 // Says why a node refuses keys: which homes it waits for, until when, and what ends the wait. outages.ts decides that. The coordinator of a read may
 // never have met those homes, so the facts travel in the replica's answer.
-import { type Failure, type Millis, type NodeId, REPLICAS, showDuration, someOf, TTL_MS } from '@halley/model'
+import {
+  type Failure,
+  type Millis,
+  type NodeId,
+  REPLICAS,
+  showDuration,
+  someOf,
+  TTL_MS
+} from '@halley/model'
 
 export interface MissingHomes {
   readonly count: number
@@ -38,7 +46,10 @@ export function homesMissing(missing: MissingHomes, wall: Millis): Failure {
 }
 
 /** Reads the details of `homesMissing`. Undefined if they are absent or malformed. */
-export function readMissingHomes(details: Failure['details'], wall: Millis): MissingHomes | undefined {
+export function readMissingHomes(
+  details: Failure['details'],
+  wall: Millis
+): MissingHomes | undefined {
   const [count, waitMs] = [Number(details?.missing), Number(details?.waitMs)]
   if (!Number.isSafeInteger(count) || count < 1 || !(waitMs >= 0)) return undefined
   const nodes = readIds(details?.nodes).filter((id) => id !== undefined)

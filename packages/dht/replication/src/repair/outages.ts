@@ -105,14 +105,24 @@ export class Outages {
     this.#deserted = new DesertedBuckets(context, neighbourhood, () => this.#givenUpAt)
     this.#advice = new Advice(context, neighbourhood, views)
     this.#doubts = new Doubts(context, neighbourhood, views)
-    this.#waits = new Waits(context, { neighbourhood, views, doubts: this.#doubts, deserted: this.#deserted })
-    this.#store = new StoreThrottle({ now: init.now, changed: init.changed, snapshot: () => this.stored })
+    this.#waits = new Waits(context, {
+      neighbourhood,
+      views,
+      doubts: this.#doubts,
+      deserted: this.#deserted
+    })
+    this.#store = new StoreThrottle({
+      now: init.now,
+      changed: init.changed,
+      snapshot: () => this.stored
+    })
     this.#inheritance = new Inheritance({
       ...init,
       isRestarted: init.stored !== undefined,
       n: () => context.quorum().n,
       doubts: (ageMs) => this.#doubts.olderThan(ageMs),
-      isNews: (doubt) => doubt.at > this.#givenUpAt && this.#doubts.isNews(doubt, this.#advice.inTouchMs),
+      isNews: (doubt) =>
+        doubt.at > this.#givenUpAt && this.#doubts.isNews(doubt, this.#advice.inTouchMs),
       inherit: (doubt, teller) => this.#inherit(doubt, teller)
     })
   }
@@ -167,7 +177,8 @@ export class Outages {
     const closesAt = Math.max(settledAt, now() + VIEW_MS.every)
     const hasMetAllNeighbours = this.#advice.inTouchMs >= MEETING_MS
     if (isFirstUpdate && stored !== undefined) views.restore(stored.views, stored.homes, closesAt)
-    if (!isFirstUpdate && change.hasNearChanged) views.open(change.formerNear, closesAt, hasMetAllNeighbours)
+    if (!isFirstUpdate && change.hasNearChanged)
+      views.open(change.formerNear, closesAt, hasMetAllNeighbours)
     views.updateFates(change)
     views.forgetUnusedNodes()
     this.#neighbourhood.remember(change.near)
@@ -213,11 +224,18 @@ export class Outages {
    * To be called before a view may forget its missing homes. A short outage does not count, because
    * its homes return with their copies.
    */
-  #noteLosses(afterMs = Math.min(this.#init.options.outageMs, this.#init.options.graceMs / 2)): void {
+  #noteLosses(
+    afterMs = Math.min(this.#init.options.outageMs, this.#init.options.graceMs / 2)
+  ): void {
     for (const view of this.#views.all) {
-      if (view.missing.size < this.#init.options.quorum.n || this.#views.ageOf(view) < afterMs) continue
-      const spans = union([...this.#lost, ...this.#doubts.ofView(view, [...view.missing].sort()).spans])
-      this.#lost = spans.length <= SPANS ? spans : [[(spans[0] as Span)[0], (spans.at(-1) as Span)[1]]]
+      if (view.missing.size < this.#init.options.quorum.n || this.#views.ageOf(view) < afterMs)
+        continue
+      const spans = union([
+        ...this.#lost,
+        ...this.#doubts.ofView(view, [...view.missing].sort()).spans
+      ])
+      this.#lost =
+        spans.length <= SPANS ? spans : [[(spans[0] as Span)[0], (spans.at(-1) as Span)[1]]]
     }
   }
 
@@ -225,12 +243,15 @@ export class Outages {
     this.#noteLosses(0)
     this.#givenUpAt = this.#init.wall()
     this.#inheritance.dropClaims()
-    for (const view of this.#views.all) for (const word of view.missing) view.setFate(word, 'replaced')
+    for (const view of this.#views.all)
+      for (const word of view.missing) view.setFate(word, 'replaced')
   }
 
   deadline(): Deadline | undefined {
     const at = Math.min(this.#store.dueAt, this.#views.nextCloseAt)
-    const own = Number.isFinite(at) ? { at, reason: 'see whether the new homes have caught up' } : undefined
+    const own = Number.isFinite(at)
+      ? { at, reason: 'see whether the new homes have caught up' }
+      : undefined
     return earliest(own, this.#inheritance.deadline())
   }
 
@@ -247,7 +268,11 @@ export class Outages {
 
   /** Handles a notice about outages (see `notice` in inheritance.ts for the kinds). Returns false for any other message. */
   receive(from: NodeId, message: Message): boolean {
-    if (message.type !== 'failed' || message.id !== 0 || message.failure.code !== HOMES_MISSING.code)
+    if (
+      message.type !== 'failed' ||
+      message.id !== 0 ||
+      message.failure.code !== HOMES_MISSING.code
+    )
       return false
     this.#onNotice(from, message.failure)
     this.#store.request()

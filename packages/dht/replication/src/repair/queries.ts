@@ -40,7 +40,13 @@ export function listKeys(
 ): void {
   const listing = { n, regions, ...(after === undefined ? {} : { after }) }
   if (node === self) return listings.ask({ ...listing, max: LISTED_KEYS }, done)
-  rpcs.query(node, rpcDeadline(), { type: 'list', ...listing }, (answer) => done(pageIn(answer)), background)
+  rpcs.query(
+    node,
+    rpcDeadline(),
+    { type: 'list', ...listing },
+    (answer) => done(pageIn(answer)),
+    background
+  )
 }
 
 function pageIn(answer: Message | undefined): Page | undefined {
@@ -48,7 +54,11 @@ function pageIn(answer: Message | undefined): Page | undefined {
   const digests = unpackBits64(answer.digests)
   const keys = answer.keys.map((key, at) => {
     const bytes = answer.sizes?.[at]
-    return { key, digest: digests[at] as Bits64, held: bytes === undefined ? undefined : [{ bytes }] }
+    return {
+      key,
+      digest: digests[at] as Bits64,
+      held: bytes === undefined ? undefined : [{ bytes }]
+    }
   })
   const last = answer.keys.at(-1)
   if (!answer.more) return { keys }
@@ -57,7 +67,9 @@ function pageIn(answer: Message | undefined): Page | undefined {
 
 /** The size of a listed copy. Infinity if it is unknown. */
 export function bytesOf({ held = [] }: ListedKey): number {
-  return held.length === 0 ? Number.POSITIVE_INFINITY : held.reduce((sum, { bytes }) => sum + bytes, 0)
+  return held.length === 0
+    ? Number.POSITIVE_INFINITY
+    : held.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
 /** The versions of a key that a node knows. */

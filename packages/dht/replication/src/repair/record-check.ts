@@ -54,7 +54,10 @@ export class RecordCheck {
 
   #nextDueAt(): Millis {
     const { now, trees, options } = this.#init
-    const copies = trees.nValues.reduce((sum, n) => sum + trees.tree(n).sum(regionOf(0, 0)).count, 0)
+    const copies = trees.nValues.reduce(
+      (sum, n) => sum + trees.tree(n).sum(regionOf(0, 0)).count,
+      0
+    )
     return now() + Math.min(LONGEST_PAUSE_MS, Math.ceil(options.checkEveryMs / Math.max(1, copies)))
   }
 
@@ -77,7 +80,8 @@ export class RecordCheck {
       this.#cell = (this.#cell + 1) % CELLS
       const region = regionOf(this.#cell, CELL_BITS)
       for (const n of nValues)
-        if (trees.tree(n).sum(region).count > 0) this.#listings.push({ n, regions: [region], max: PAGE_KEYS })
+        if (trees.tree(n).sum(region).count > 0)
+          this.#listings.push({ n, regions: [region], max: PAGE_KEYS })
     }
   }
 

@@ -22,7 +22,9 @@ export function repairKey(init: Parts, key: Key, done: (report: KeyRepair) => vo
     readAll(init, list.slice(0, n), key, (first) => {
       // The record may say that the object has more homes.
       const more = list.slice(n, ownQuorum(merged(first))?.n ?? n)
-      readAll(init, more, key, (others) => writeAll(init, key, new Map([...first, ...others]), done))
+      readAll(init, more, key, (others) =>
+        writeAll(init, key, new Map([...first, ...others]), done)
+      )
     })
   })
 }
@@ -41,7 +43,8 @@ function readAll(
       if (answers.size === nodes.length) done(answers)
     }
     const failed = (): void => answered()
-    if (node === self) replica.read(key, { onCopy: ({ record }) => answered(record), refused: failed }, true)
+    if (node === self)
+      replica.read(key, { onCopy: ({ record }) => answered(record), refused: failed }, true)
     else remote.read(node, key, Number.POSITIVE_INFINITY, { onCopy: answered, failed })
   }
 }

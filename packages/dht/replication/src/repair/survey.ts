@@ -85,7 +85,9 @@ export function surveyHomes(
   const writtenAt = Math.max(0, ...record.siblings.map(clientTimeOf))
   // If the copy has nothing but ticks and merges, the hints may be for those.
   const hasWrite = record.siblings.some((version) => includesDot(writesOf(version), version.dot))
-  const reached = homes.filter((home) => !init.mayHaveMissed(home, hasWrite ? key : undefined, writtenAt))
+  const reached = homes.filter(
+    (home) => !init.mayHaveMissed(home, hasWrite ? key : undefined, writtenAt)
+  )
   const end = (): void => {
     const isUndelivered = witnesses.length > 0 && !witnesses.some((home) => reached.includes(home))
     const deniers = isUndelivered

@@ -90,7 +90,12 @@ export class Vouching {
    *
    * @param down how many more homes there are, which are down
    */
-  askAll(homes: readonly NodeId[], down: number, copy: HeldCopy, done: (all: Verdict) => void): void {
+  askAll(
+    homes: readonly NodeId[],
+    down: number,
+    copy: HeldCopy,
+    done: (all: Verdict) => void
+  ): void {
     const { key, record } = copy
     const { isOld, isPurgeable, options, wall } = this.#init
     const askEach = (sendTo: SendTo): void => {
@@ -180,7 +185,12 @@ export class Vouching {
    * Merges the home's copy into the local one. The home does not vouch this time, because the local copy changes.
    * @param instead is called in place of `done` if the read fails on an open network, whose homes show their copies only to each other
    */
-  #learnFrom(home: NodeId, key: Key, done: (confirmation: Confirmation) => void, instead: () => void): void {
+  #learnFrom(
+    home: NodeId,
+    key: Key,
+    done: (confirmation: Confirmation) => void,
+    instead: () => void
+  ): void {
     const { remote, replica } = this.#init
     const fail = (): void => done('no')
     remote.read(home, key, Number.POSITIVE_INFINITY, {

@@ -9,7 +9,10 @@ import { endOfLife, isOwnedRecord, type Millis, type ObjectRecord } from '@halle
  * Returns the test for whether a record may be purged: its last version was deleted, or expired, longer ago than the grace time. Such a
  * record counts as no record. The homes drop it together (../ending/agreement.ts), and a replica without the key accepts it only as a stand-in.
  */
-export function createIsPurgeable(graceMs: number, now: () => Millis): (record: ObjectRecord) => boolean {
+export function createIsPurgeable(
+  graceMs: number,
+  now: () => Millis
+): (record: ObjectRecord) => boolean {
   return (record) => {
     const since = endOfLife(record)
     return since !== undefined && since + graceMs <= now()

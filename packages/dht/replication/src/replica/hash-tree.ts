@@ -50,7 +50,8 @@ export class HashTree {
     const depth = Math.floor(bits / LEVEL_BITS)
     const extraBits = bits - depth * LEVEL_BITS
     // A region whose prefix ends at a level is one node. Any other region is several adjacent nodes of the next level.
-    if (extraBits === 0 && depth > 0) return this.#sumOf(region >>> LEVEL_BITS, depth - 1, region % FANOUT, 1)
+    if (extraBits === 0 && depth > 0)
+      return this.#sumOf(region >>> LEVEL_BITS, depth - 1, region % FANOUT, 1)
     const width = 1 << (LEVEL_BITS - extraBits)
     return this.#sumOf(region >>> extraBits, depth, (region % (1 << extraBits)) * width, width)
   }
@@ -108,7 +109,8 @@ export class HashTree {
       this.#slab(unused).fill(0, wordOf(unused, 0), wordOf(unused, FANOUT))
       return unused
     }
-    if (this.#groups % SLAB_GROUPS === 0) this.#slabs.push(new Uint32Array(SLAB_GROUPS * GROUP_WORDS))
+    if (this.#groups % SLAB_GROUPS === 0)
+      this.#slabs.push(new Uint32Array(SLAB_GROUPS * GROUP_WORDS))
     return this.#groups++
   }
 
@@ -151,6 +153,10 @@ export function unpackSums(bytes: Uint8Array): Sum[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const sums: Sum[] = []
   for (let at = 0; at + SUM_BYTES <= bytes.length; at += SUM_BYTES)
-    sums.push({ high: view.getUint32(at), low: view.getUint32(at + 4), count: view.getUint32(at + 8) })
+    sums.push({
+      high: view.getUint32(at),
+      low: view.getUint32(at + 4),
+      count: view.getUint32(at + 8)
+    })
   return sums
 }

@@ -67,7 +67,8 @@ export function revise(
   const { record: incoming, edits = [] } = change
   const isPurgeableHere = (other: ObjectRecord): boolean =>
     isEmptyRecord(record) && edits.length === 0 && isPurgeable(other)
-  const merged = incoming === undefined || isPurgeableHere(incoming) ? record : merge(record, incoming)
+  const merged =
+    incoming === undefined || isPurgeableHere(incoming) ? record : merge(record, incoming)
   replaceRecord(pruned(vote?.(merged, record) ?? merged, vectors))
   if (edits.length === 0) return { record, merged, dots: [], epoch }
 

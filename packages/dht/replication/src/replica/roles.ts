@@ -76,7 +76,9 @@ export class Roles {
     if (!regions.includes(EVERYWHERE) || (trees.ready && !trees.nValues.includes(n))) return allowed
     const count = (some: readonly Region[]): number =>
       some.reduce((sum, one) => sum + trees.tree(n).sum(one).count, 0)
-    return trees.ready && count(allowed) === count([EVERYWHERE]) ? allowed : this.#refused(NOT_A_HOME)
+    return trees.ready && count(allowed) === count([EVERYWHERE])
+      ? allowed
+      : this.#refused(NOT_A_HOME)
   }
 
   /** Whether the peer may have this node's copy. Owned keys are verified by their readers, so any node reads them itself. */
@@ -89,7 +91,8 @@ export class Roles {
     preferences.find(key, now(), (list) => {
       // Being nearer gives no right to an extra copy, whose node may be anywhere in the key space.
       const isNearer = list.includes(peer) && !list.slice(0, list.indexOf(peer)).includes(self)
-      const hasRole = isAmongFirst(n, list, peer, this.#init.isDown) || (isNearer && !leases.holds(key))
+      const hasRole =
+        isAmongFirst(n, list, peer, this.#init.isDown) || (isNearer && !leases.holds(key))
       decided(hasRole ? undefined : this.#refused(NOT_A_HOME))
     })
   }
@@ -107,11 +110,13 @@ export class Roles {
       return decided()
     preferences.find(key, now(), (list) => {
       // The sender of a hint may see more nodes down than this one does.
-      const standsIn = hint !== undefined && list.includes(self) && list.slice(0, SLACK * n).includes(hint)
+      const standsIn =
+        hint !== undefined && list.includes(self) && list.slice(0, SLACK * n).includes(hint)
       if (standsIn || isAmongFirst(SLACK * n, list, self, this.#init.isDown)) return decided()
       // A node that has a copy already, such as a former home, accepts the write, so that it learns that the object has changed.
       replica.read(key, {
-        onCopy: (copy) => decided(isEmptyRecord(copy.record) ? this.#refused(NOT_HELD_HERE) : undefined),
+        onCopy: (copy) =>
+          decided(isEmptyRecord(copy.record) ? this.#refused(NOT_HELD_HERE) : undefined),
         refused: decided
       })
     })
@@ -134,7 +139,8 @@ export function contains(outer: Region, inner: Region): boolean {
 
 const NOT_A_HOME: Failure = {
   code: 'NOT_A_HOME',
-  message: 'this node shows its copies only to their other homes, unless it is started with --allow-export'
+  message:
+    'this node shows its copies only to their other homes, unless it is started with --allow-export'
 }
 
 const NOT_HELD_HERE: Failure = {

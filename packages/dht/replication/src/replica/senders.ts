@@ -50,7 +50,9 @@ export function judge(known: ObjectRecord, offered: ObjectRecord, wall: Millis):
   const guarded = liveSiblings(known, wall).filter(({ code }) => code !== undefined)
   if (guarded.length === 0) return 'unguarded'
   const { siblings } = merge(known, offered)
-  const named = new Set(offered.siblings.flatMap((version) => [version.born, ...predecessorsOf(version)]))
+  const named = new Set(
+    offered.siblings.flatMap((version) => [version.born, ...predecessorsOf(version)])
+  )
   const unnamed = guarded.filter(({ born }) => !named.has(born))
   // A record can also replace a version by claiming its dot, or make it a remnant by claiming the writes that it continues.
   const survive = unnamed.every((version) =>
@@ -67,8 +69,11 @@ export function judge(known: ObjectRecord, offered: ObjectRecord, wall: Millis):
 
 /** Whether the offered record has an instance of a class that is not among the known ones. */
 function addsInstance(known: ObjectRecord, offered: ObjectRecord): boolean {
-  const instancesIn = ({ siblings }: ObjectRecord) => siblings.filter(({ code }) => parseStub(code?.source))
-  return instancesIn(offered).some(({ born }) => !instancesIn(known).some((one) => one.born === born))
+  const instancesIn = ({ siblings }: ObjectRecord) =>
+    siblings.filter(({ code }) => parseStub(code?.source))
+  return instancesIn(offered).some(
+    ({ born }) => !instancesIn(known).some((one) => one.born === born)
+  )
 }
 
 /** `tenures` knows who has been a replica lately, `roles` the homes of this node's keys, and `standings` which nodes store nothing or are leaving. */
@@ -169,7 +174,11 @@ export class Senders {
     const isGuarded = liveSiblings(known, wall()).some(({ code }) => code !== undefined)
     const isAbsent = (other: NodeId): boolean =>
       other === self ? replica.isFull : absent?.has(other) === true
-    return isGuarded && !mayExport(options, node) && tenures.isOver(node, key, this.#nOf(known), isAbsent)
+    return (
+      isGuarded &&
+      !mayExport(options, node) &&
+      tenures.isOver(node, key, this.#nOf(known), isAbsent)
+    )
   }
 
   /** The N of the known record, but at least the default. The N of an offered record is only its sender's claim, and is not used. */
@@ -179,7 +188,13 @@ export class Senders {
 
   // Asks other nodes before judging an offer. A home reads the other homes, because it may lack the object itself. The sender of a request's write may have
   // been the first to notice that nodes are down, so all nodes before it on the list are asked too, with half the sender's timeout.
-  #inquire(offer: Offer, own: ObjectRecord, list: PreferenceList, n: number, decided: Decided): void {
+  #inquire(
+    offer: Offer,
+    own: ObjectRecord,
+    list: PreferenceList,
+    n: number,
+    decided: Decided
+  ): void {
     const { self, options, replica, rpcs, isDown, counts, now, wall } = this.#init
     const { from, key, background = false } = offer
     if (background && this.#inquiries >= BACKGROUND_INQUIRIES)
@@ -198,8 +213,17 @@ export class Senders {
       if (--pending > 0) return
       this.#inquiries--
       this.#resumeInquiries()
-      const isReplica = isAmongFirst(n, list, from, (node) => findings.absent.has(node) || isDown(node))
-      const refusal = isReplica ? undefined : isHome ? this.#refusalOf(offer, findings, list) : NOT_A_REPLICA
+      const isReplica = isAmongFirst(
+        n,
+        list,
+        from,
+        (node) => findings.absent.has(node) || isDown(node)
+      )
+      const refusal = isReplica
+        ? undefined
+        : isHome
+          ? this.#refusalOf(offer, findings, list)
+          : NOT_A_REPLICA
       if (refusal !== undefined) counts.add('peersRefused')
       const { known } = findings
       if (refusal !== undefined || known === own || judge(known, offer.record, wall()) !== 'beside')
@@ -211,7 +235,8 @@ export class Senders {
     for (const node of asked)
       rpcs.query(node, until, { type: 'read', key }, (answer) => {
         const isOfHome = up.indexOf(node) < n
-        if (answer?.type === 'record' && isOfHome) findings.known = mergeToFit(findings.known, answer.record)
+        if (answer?.type === 'record' && isOfHome)
+          findings.known = mergeToFit(findings.known, answer.record)
         if (answer?.type === 'failed' && answer.failure.code === 'NOT_A_HOME')
           findings.isWithheld ||= isOfHome
         else if (answer?.type !== 'record' || answer.full) findings.absent.add(node)
@@ -231,9 +256,12 @@ export class Senders {
     const { known, absent, isWithheld } = findings
     const verdict = judge(known, record, this.#init.wall())
     if (verdict === 'proved' && this.#hasStored(from))
-      return merge(known, record) !== known && this.isLate(from, key, known, absent) ? LATE : undefined
+      return merge(known, record) !== known && this.isLate(from, key, known, absent)
+        ? LATE
+        : undefined
     if (verdict === 'forged' && this.#mayBeRival(offer, list)) return LATE
-    const isHarmless = verdict === 'unguarded' || (verdict === 'beside' && this.#mayBeRival(offer, list))
+    const isHarmless =
+      verdict === 'unguarded' || (verdict === 'beside' && this.#mayBeRival(offer, list))
     return isHarmless && !isWithheld ? undefined : NOT_A_REPLICA
   }
 
@@ -241,7 +269,8 @@ export class Senders {
   #mayBeRival({ from, record }: Offer, list: PreferenceList): boolean {
     const { standings } = this.#init
     // A member that leaves a ring is on no list, and cannot finish before it has handed over.
-    if (!list.includes(from) && !standings.leaving.includes(from)) return standings.wasMember?.(from) === true
+    if (!list.includes(from) && !standings.leaving.includes(from))
+      return standings.wasMember?.(from) === true
     const isEarly = record.siblings.every(({ writtenAt }) => writtenAt < (this.#apartUntil ?? 0))
     return this.#missed.peek(from) !== undefined || (isEarly && record.siblings.length > 0)
   }

@@ -65,7 +65,10 @@ export class Serving {
 
   constructor(init: ServingInit) {
     this.#init = init
-    this.queue = new BackgroundQueue({ ...init, serve: (from, message) => this.#serve(from, message) })
+    this.queue = new BackgroundQueue({
+      ...init,
+      serve: (from, message) => this.#serve(from, message)
+    })
   }
 
   /** Returns false if the message is not an RPC about this node's copies. */
@@ -129,7 +132,8 @@ export class Serving {
           const failure = isEmptyRecord(record) ? this.#whyUnconfirmed(key, background) : refusal
           if (failure !== undefined) this.#answer(from, { type: 'failed', id, failure })
           else if (replica.isFull) this.#answer(from, { type: 'record', id, record, full: true })
-          else if (knows !== undefined && sameRecord(record, knows)) this.#answer(from, { type: 'same', id })
+          else if (knows !== undefined && sameRecord(record, knows))
+            this.#answer(from, { type: 'same', id })
           else if (brief && this.#isSettled(record))
             this.#answer(from, { type: 'history', id, history: record })
           else if (isEmptyRecord(record) && standings.isEarly())

@@ -24,7 +24,8 @@ import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationOptions } from '../options.ts'
 import type { Change, Copy } from './copy.ts'
 
-export type StorageOptions = PeerRules & Pick<ReplicationOptions, 'ownerStorageBytes' | 'storageBytes'>
+export type StorageOptions = PeerRules &
+  Pick<ReplicationOptions, 'ownerStorageBytes' | 'storageBytes'>
 
 /** How much of the room for objects is used. */
 export interface StorageState {
@@ -52,7 +53,8 @@ function growthOf(change: Change, before: Copy, after: Copy): Growth {
   const isDeletion =
     edits.length > 0 &&
     edits.every(({ content, supersedes }) => content?.kind !== 'value' && supersedes.length > 0)
-  if (isDeletion || (edits.length === 0 && local === undefined && replacement === undefined)) return NO_GROWTH
+  if (isDeletion || (edits.length === 0 && local === undefined && replacement === undefined))
+    return NO_GROWTH
   const record = base === undefined ? before.record : merge(before.record, base)
   return difference({ ...before, record }, after)
 }

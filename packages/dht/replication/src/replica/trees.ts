@@ -45,19 +45,30 @@ export function indexRowOf(
   n: number
 ): IndexRow | undefined {
   if (isEmptyRecord(record)) return undefined
-  return { n, position: positionOf(key), digest: digestOf(key, record), held: bytesByOwner(record, local) }
+  return {
+    n,
+    position: positionOf(key),
+    digest: digestOf(key, record),
+    held: bytesByOwner(record, local)
+  }
 }
 
 /**
  * The index entry of a copy. Besides the row it says when the object was deleted or expires (`goneAt`), when it can shrink (`shrinkAt`), and whether
  * concurrent versions wait for onMerge (`apart`) or have nothing that merges them (`unmerged`).
  */
-export function indexMark({ n, digest, held }: IndexRow, record: ObjectRecord, epoch: number): IndexMark {
+export function indexMark(
+  { n, digest, held }: IndexRow,
+  record: ObjectRecord,
+  epoch: number
+): IndexMark {
   const goneAt = secondsOf(endOfLife(record))
   const shrinkAt = secondsOf(firstExpiry(record))
   const mark = { n, digest, epoch, goneAt, held, ...(shrinkAt !== goneAt && { shrinkAt }) }
   if (needsMerge(record, BEFORE_ANY_EXPIRY)) return { ...mark, apart: true }
-  return whySiblingsStay(record, BEFORE_ANY_EXPIRY) === undefined ? mark : { ...mark, unmerged: true }
+  return whySiblingsStay(record, BEFORE_ANY_EXPIRY) === undefined
+    ? mark
+    : { ...mark, unmerged: true }
 }
 
 /** A time as the index has it: in whole seconds, and 0 for never. */

@@ -33,9 +33,13 @@ export function summarize(record: ObjectRecord, wall: Millis): CopySummary {
 /** Whether the copy has a change that the watcher has not seen: a write, or the expiry of a version. */
 export function isNewer({ context, versions }: CopySummary, seen: SeenVersions): boolean {
   if (!descends(seen.context, context)) return true
-  return seen.versions !== undefined && seen.versions !== versions && descends(context, seen.context)
+  return (
+    seen.versions !== undefined && seen.versions !== versions && descends(context, seen.context)
+  )
 }
 
 export function isSameSummary(a: CopySummary, b: CopySummary): boolean {
-  return a.versions === b.versions && descends(a.context, b.context) && descends(b.context, a.context)
+  return (
+    a.versions === b.versions && descends(a.context, b.context) && descends(b.context, a.context)
+  )
 }

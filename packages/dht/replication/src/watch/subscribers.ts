@@ -21,7 +21,8 @@ import {
 import type { Parts } from '../parts.ts'
 import { summarize } from './copy-summary.ts'
 
-export interface SubscribersInit extends Pick<Parts, 'replica' | 'counts' | 'now' | 'wall' | 'send'> {
+export interface SubscribersInit
+  extends Pick<Parts, 'replica' | 'counts' | 'now' | 'wall' | 'send'> {
   readonly options?: PeerRules
 }
 
@@ -68,7 +69,8 @@ export class Subscribers {
     const copiedAt = this.#byKey.get(key)?.get(from)?.copiedAt ?? Number.NEGATIVE_INFINITY
     this.#add(from, key, { id, until: now() + Math.min(forMs, MAX_SUBSCRIPTION_MS), copiedAt })
     replica.read(key, {
-      onCopy: ({ record }) => send(from, { type: 'present', id, key, ...summarize(record, wall()) }),
+      onCopy: ({ record }) =>
+        send(from, { type: 'present', id, key, ...summarize(record, wall()) }),
       refused: (failure) => send(from, { type: 'failed', id, failure })
     })
   }
@@ -81,7 +83,8 @@ export class Subscribers {
     const summary = summarize(record, wall())
     const bytes = record.siblings.reduce((sum, sibling) => sum + sentBytes(sibling), 0)
     // Any node may subscribe, but not every node may read the copy (replica/roles.ts).
-    const mayAttach = isOwn && this.#init.options?.isOpenNetwork !== true && bytes <= MAX_ATTACHED_BYTES
+    const mayAttach =
+      isOwn && this.#init.options?.isOpenNetwork !== true && bytes <= MAX_ATTACHED_BYTES
     for (const [node, subscription] of subscribers) {
       const { id, until, copiedAt } = subscription
       if (until <= now()) {
@@ -111,7 +114,10 @@ export class Subscribers {
       this.#size++
       this.#byNode.set(node, (this.#byNode.get(node) ?? new Set<Key>()).add(key))
     }
-    this.#byKey.set(key, (this.#byKey.get(key) ?? new Map<NodeId, Subscription>()).set(node, subscription))
+    this.#byKey.set(
+      key,
+      (this.#byKey.get(key) ?? new Map<NodeId, Subscription>()).set(node, subscription)
+    )
   }
 
   /** Ends the oldest subscription of the node that has the most, unless that would leave it with fewer than `caller`. */

@@ -75,7 +75,14 @@ export class WatchedKeys {
   }
 
   follow(key: Key): void {
-    const watched = { key, list: [], reports: new Map(), copy: undefined, renewAt: 0, cancel: () => {} }
+    const watched = {
+      key,
+      list: [],
+      reports: new Map(),
+      copy: undefined,
+      renewAt: 0,
+      cancel: () => {}
+    }
     this.#keys.set(key, watched)
     this.#renewSoon([watched])
   }
@@ -95,7 +102,9 @@ export class WatchedKeys {
    */
   changeSince(key: Key, seen: SeenVersions): 'none' | 'unsettled' | 'settled' {
     const reports = [...(this.#keys.get(key)?.reports.values() ?? [])]
-    const newer = reports.filter((summary) => summary !== undefined && isNewer(summary, seen)).length
+    const newer = reports.filter(
+      (summary) => summary !== undefined && isNewer(summary, seen)
+    ).length
     if (newer === 0) {
       const isLost = reports.every((summary) => summary && !descends(summary.context, seen.context))
       return isLost && reports.length > 0 ? 'unsettled' : 'none'
@@ -127,7 +136,10 @@ export class WatchedKeys {
   }
 
   /** A home reports its versions. */
-  onReport(from: NodeId, { key, context, versions, expiresAt, record }: Message & { type: 'present' }): void {
+  onReport(
+    from: NodeId,
+    { key, context, versions, expiresAt, record }: Message & { type: 'present' }
+  ): void {
     const summary = { context, versions, ...(expiresAt === undefined ? {} : { expiresAt }) }
     this.#recordReport(from, key, summary, record)
   }
@@ -135,7 +147,12 @@ export class WatchedKeys {
   /** This node's own copy has changed. */
   changed(key: Key, record: ObjectRecord, isOwn: boolean): void {
     if (!this.#keys.has(key)) return
-    this.#recordReport(this.#init.self, key, summarize(record, this.#init.wall()), isOwn ? record : undefined)
+    this.#recordReport(
+      this.#init.self,
+      key,
+      summarize(record, this.#init.wall()),
+      isOwn ? record : undefined
+    )
   }
 
   /** Renews the subscriptions at a node that went down (another takes its place) or came back (it may have lost them). */
@@ -256,7 +273,8 @@ export class WatchedKeys {
     watched.reports.set(from, summary)
     watched.copy = copy ?? watched.copy
     this.#awaitExpiry(watched, summary)
-    if (before === undefined || !isSameSummary(before, summary)) this.#init.emit({ type: 'news', key })
+    if (before === undefined || !isSameSummary(before, summary))
+      this.#init.emit({ type: 'news', key })
   }
 
   // A home sends no notice when a version expires. It is asked at that time.

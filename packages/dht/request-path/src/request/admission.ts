@@ -86,7 +86,8 @@ export class Admission {
   begin(id: number, from: string, now: Millis): Failure | undefined {
     const ofOrigin = this.#byOrigin.of(from)
     const origins = this.#byOrigin.counts.size + (ofOrigin === 0 ? 1 : 0)
-    const limit = ofOrigin + 1 <= this.#allowed / origins ? OVERDRAFT * this.#allowed : this.#allowed
+    const limit =
+      ofOrigin + 1 <= this.#allowed / origins ? OVERDRAFT * this.#allowed : this.#allowed
     if (this.#inFlight.size >= limit || ofOrigin >= Math.ceil(this.#maxShare * this.#allowed)) {
       const used = this.#inFlight.size
       const message = `this node has ${used} requests in flight, and no room for more at the moment; try again`
@@ -109,7 +110,8 @@ export class Admission {
     this.#inFlight.delete(id)
     this.#byOrigin.add(request.from, -1)
     if (!refused) this.#recordLatency(now - request.since, request.isUncontended)
-    if (this.#latencies.length >= ADJUST_REQUESTS && now - this.#adjustedAt >= ADJUST_MS) this.#adjust(now)
+    if (this.#latencies.length >= ADJUST_REQUESTS && now - this.#adjustedAt >= ADJUST_MS)
+      this.#adjust(now)
   }
 
   /** The limit: this many requests may be in flight now. */
@@ -120,7 +122,8 @@ export class Admission {
   #recordLatency(ms: Millis, isUncontended: boolean): void {
     this.#answered++
     if (this.#latencies.length < MAX_LATENCIES) this.#latencies.push(ms)
-    if (isUncontended) this.#uncontendedLatencies[this.#uncontendedRequests++ % UNCONTENDED_SAMPLES] = ms
+    if (isUncontended)
+      this.#uncontendedLatencies[this.#uncontendedRequests++ % UNCONTENDED_SAMPLES] = ms
   }
 
   #adjust(now: Millis): void {
@@ -132,7 +135,8 @@ export class Admission {
     const targetMs = Math.max(requestPatienceMs, distantTargetMs)
     const median = medianOf(this.#latencies)
     const isUsed = this.#peak >= 0.75 * this.#allowed
-    if (median > targetMs) this.#allowed = Math.max(requestsAtLeast, Math.floor(this.#allowed * 0.75))
+    if (median > targetMs)
+      this.#allowed = Math.max(requestsAtLeast, Math.floor(this.#allowed * 0.75))
     else if (median < targetMs / 2) {
       const proven = Math.floor((this.#answered * targetMs) / (now - this.#adjustedAt))
       const raised = isUsed ? Math.ceil(this.#allowed * 1.25) : this.#allowed

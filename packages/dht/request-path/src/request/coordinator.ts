@@ -52,7 +52,12 @@ import type { Parts } from '../parts.ts'
 import { Admission, type AdmissionOptions, isBusy } from './admission.ts'
 import { declined, isLimit, isNodesOwn, TROUBLE } from './declining.ts'
 import { Locks, type LocksInit } from './locks.ts'
-import { type PermissionLink, Permissions, type Requester, requestPermission } from './permission.ts'
+import {
+  type PermissionLink,
+  Permissions,
+  type Requester,
+  requestPermission
+} from './permission.ts'
 import { NOTHING_STORED, Repeats } from './receipts.ts'
 
 export interface CoordinatorInit extends Parts, PermissionLink, LocksInit {
@@ -200,7 +205,8 @@ export class Coordinator {
       if (cached.includes(id)) return proceed()
       replication.shared.preferences.findAnew(object, (list) => {
         if (list.includes(id)) proceed()
-        else this.respond(turn, { ok: false, failure: list.length > 0 ? tooFar(id) : LOOKUP_FAILED })
+        else
+          this.respond(turn, { ok: false, failure: list.length > 0 ? tooFar(id) : LOOKUP_FAILED })
       })
     })
   }
@@ -237,7 +243,8 @@ export class Coordinator {
     const { failure } = stalls
     if (failure === undefined || 'alone' in request) return this.#run(turn, request, caller, after)
     replication.nodesOf(request.key, now(), (list) => {
-      if (stalls.hasSuccessor(list.slice(0, options.quorum.n))) this.respond(turn, { ok: false, failure })
+      if (stalls.hasSuccessor(list.slice(0, options.quorum.n)))
+        this.respond(turn, { ok: false, failure })
       else this.#run(turn, request, caller, after)
     })
   }
@@ -249,13 +256,21 @@ export class Coordinator {
     if (caller.declined === limits) return this.respond(turn, { ok: false, failure: SAME_LIMITS })
     // If this node gets no lock, `decider` names the node that should coordinate instead.
     const arrive = (decider?: NodeId): void => {
-      if (decider !== undefined) return this.respond(turn, { ok: false, failure: redirectTo(decider) })
+      if (decider !== undefined)
+        return this.respond(turn, { ok: false, failure: redirectTo(decider) })
       this.permissions.running(turn)
       objects.arrive(turn, request, caller, now(), after, this.#turns.get(turn)?.receivedAt)
     }
-    if (conditionsOf(request) !== undefined) this.locks.acquire(turn, request.key, 'conditions', arrive)
+    if (conditionsOf(request) !== undefined)
+      this.locks.acquire(turn, request.key, 'conditions', arrive)
     else if ('alone' in request || !mayTakeEffect(request)) arrive()
-    else this.locks.acquire(turn, request.key, caller.declined === undefined ? undefined : 'refused', arrive)
+    else
+      this.locks.acquire(
+        turn,
+        request.key,
+        caller.declined === undefined ? undefined : 'refused',
+        arrive
+      )
   }
 
   // ── reading ──
@@ -305,7 +320,8 @@ export class Coordinator {
 
   #askPermission(turn: number): void {
     const requester = this.#turns.get(turn)?.requester
-    if (requester === undefined) return this.#init.broken('a request asked for permission after its answer')
+    if (requester === undefined)
+      return this.#init.broken('a request asked for permission after its answer')
     requestPermission(this.#init, requester, (granted) => this.permissions.answered(turn, granted))
   }
 
@@ -348,7 +364,12 @@ export class Coordinator {
   }
 
   /** From here on the get may write, so it needs the check for duplicates that `fromPeer` has skipped. */
-  #restartAsForwarded(turn: number, { request, caller }: CheckedGet, from: NodeId, id: MessageId): void {
+  #restartAsForwarded(
+    turn: number,
+    { request, caller }: CheckedGet,
+    from: NodeId,
+    id: MessageId
+  ): void {
     const arrival = this.#recordArrival(from, id)
     if (arrival === 'first') return this.#beginForPeer(turn, request, caller)
     this.#turns.delete(turn)
@@ -409,7 +430,8 @@ export class Coordinator {
 
 function hasDoneNothing({ effect }: OpenTurn, { code, details }: Failure): boolean {
   return (
-    effect === 'none' || (effect === 'write' && NOTHING_STORED.has(code) && details?.outcome === undefined)
+    effect === 'none' ||
+    (effect === 'write' && NOTHING_STORED.has(code) && details?.outcome === undefined)
   )
 }
 

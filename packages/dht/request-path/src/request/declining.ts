@@ -37,7 +37,15 @@ export function isNodesOwn(failure: Failure): boolean {
 }
 
 const LIMIT_OPTIONS = [
-  ...['limits', 'deployedLimits', 'isClosed', 'isPrivate', 'mailboxEvents', 'requestsAtMost', 'turns'],
+  ...[
+    'limits',
+    'deployedLimits',
+    'isClosed',
+    'isPrivate',
+    'mailboxEvents',
+    'requestsAtMost',
+    'turns'
+  ],
   ...['objectCpuMs', 'objectBytes', 'ownerCpuMs', 'ownerBytes', 'operations', 'ownerOperations'],
   ...['storageBytes', 'ownerStorageBytes', 'replicasAtMost', 'lifetimeLeastMs', 'lifetimeMostMs'],
   ...['timerLeastMs', 'selectLeastMs']
@@ -69,5 +77,9 @@ export function unmarked(marked: Failure): { failure: Failure; mark?: string; cl
   const { declined: mark, cleared, ...details } = marked.details
   const failure = Object.keys(details).length === 0 ? { code, message } : { code, message, details }
   const bounded = (text: unknown): string => String(text).slice(0, 16)
-  return { failure, mark: bounded(mark), ...(cleared !== undefined && { cleared: bounded(cleared) }) }
+  return {
+    failure,
+    mark: bounded(mark),
+    ...(cleared !== undefined && { cleared: bounded(cleared) })
+  }
 }

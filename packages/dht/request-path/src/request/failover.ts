@@ -8,7 +8,13 @@
 // Invariants:
 // 1. A coordinator that has permission to write is replaced only if it declines.
 // 2. The client is never told that nothing was written while a coordinator that fell silent may still make the write.
-import { type Failure, HEDGE_DECLINED, type NodeId, OUTCOME_UNKNOWN, withUnknownOutcome } from '@halley/model'
+import {
+  type Failure,
+  HEDGE_DECLINED,
+  type NodeId,
+  OUTCOME_UNKNOWN,
+  withUnknownOutcome
+} from '@halley/model'
 import { effectOf } from '@halley/model/retries'
 import type { Replication, ReplicationOptions } from '@halley/replication'
 import type { Parts } from '../parts.ts'
@@ -29,7 +35,11 @@ export type Decision =
   | { readonly do: 'fail'; readonly failure: Failure }
 
 /** Failures of an origin that serves a request itself, which might not recur at the coordinator. Nothing was written. */
-const ORIGIN_FAILURES: ReadonlySet<string> = new Set([...OUT_OF_SERVICE, HEDGE_DECLINED, 'READ_QUORUM_UNMET'])
+const ORIGIN_FAILURES: ReadonlySet<string> = new Set([
+  ...OUT_OF_SERVICE,
+  HEDGE_DECLINED,
+  'READ_QUORUM_UNMET'
+])
 
 /** Failures that do not promise the client that nothing was written. */
 const INCONCLUSIVE: ReadonlySet<string> = new Set([
@@ -82,7 +92,9 @@ export class Failover {
     if (cleared === undefined && isDoubt(failure)) route.isOutcomeUnknown = true
 
     const hasDoneNothing = isDecline || isDoubt(failure) || isHarmless(route, failure)
-    return hasDoneNothing ? this.#declined(route, by, failure, mark ?? TROUBLE) : refuse(route, failure)
+    return hasDoneNothing
+      ? this.#declined(route, by, failure, mark ?? TROUBLE)
+      : refuse(route, failure)
   }
 
   #originFailed(route: Route, failure: Failure, mark: string | undefined): Decision {
@@ -99,7 +111,8 @@ export class Failover {
   // considers it down, but only once: the other node may be wrong.
   #redirected(route: Route, decider: NodeId, failure: Failure): Decision {
     route.refusal ??= failure
-    if (route.refusers.includes(decider)) return this.#declined(route, decider, route.refusal, TROUBLE)
+    if (route.refusers.includes(decider))
+      return this.#declined(route, decider, route.refusal, TROUBLE)
     if (route.wasRedirected || !route.list.includes(decider)) return refuse(route, failure)
     route.wasRedirected = true
     return { do: 'ask next', redirect: decider }
@@ -138,7 +151,8 @@ export class Failover {
     const allowed = this.#init.options.requestTimeoutMs
     const tried = route.tried.size
     this.#init.replication.counts.add('requestsTimedOut')
-    const asked = tried === 0 ? '' : ` (${tried} ${tried === 1 ? 'coordinator' : 'coordinators'} tried)`
+    const asked =
+      tried === 0 ? '' : ` (${tried} ${tried === 1 ? 'coordinator' : 'coordinators'} tried)`
     const doubt =
       route.request.op === 'get'
         ? 'if the object has an onGet, it may have run'

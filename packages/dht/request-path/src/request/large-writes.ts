@@ -72,4 +72,7 @@ const FULL: Failure = {
   details: { allowed: QUEUED_BYTES, retryAfterMs: 1_000 }
 }
 
-const GONE: Failure = { code: 'TIMEOUT', message: 'the client has stopped waiting; nothing was written' }
+const GONE: Failure = {
+  code: 'TIMEOUT',
+  message: 'the client has stopped waiting; nothing was written'
+}

@@ -29,7 +29,10 @@ import type { Parts } from '../parts.ts'
 
 export interface LocksInit extends Pick<Parts, 'self' | 'isDown' | 'now' | 'send'> {
   readonly options: PeerRules &
-    Pick<ReplicationOptions, 'quorum' | 'replicaTimeoutMs' | 'coordinatorTimeoutMs' | 'requestTimeoutMs'>
+    Pick<
+      ReplicationOptions,
+      'quorum' | 'replicaTimeoutMs' | 'coordinatorTimeoutMs' | 'requestTimeoutMs'
+    >
   readonly replication: Pick<Replication, 'shared' | 'nodesOf'>
 }
 
@@ -84,7 +87,10 @@ const LENT_KEYS = 10_000
 const WAITING: Rate = { size: 3_000, gain: 10, everyMs: 1_000 }
 const STRANGERS = 256
 
-const NOT_LENT: Failure = { code: 'BUSY', message: 'this node does not lend you its lock of the key now' }
+const NOT_LENT: Failure = {
+  code: 'BUSY',
+  message: 'this node does not lend you its lock of the key now'
+}
 
 export class Locks {
   readonly #init: LocksInit
@@ -154,7 +160,12 @@ export class Locks {
   }
 
   /** @param earlier the nodes that precede this one in the key's list */
-  #borrow(held: Held, earlier: readonly NodeId[], need: Need, done: (decider?: NodeId) => void): void {
+  #borrow(
+    held: Held,
+    earlier: readonly NodeId[],
+    need: Need,
+    done: (decider?: NodeId) => void
+  ): void {
     const { replication, options, isDown, now } = this.#init
     const lender = earlier.find((node) => !isDown(node))
     if (lender === undefined) return done()
@@ -165,7 +176,8 @@ export class Locks {
     replication.shared.rpcs.ask(lender, now() + options.requestTimeoutMs, message, {
       answered: ({ type }) => {
         if (type !== 'confirmed') return done(lender)
-        if (need === 'conditions') held.writesUntil = now() + USABLE_LEASE * options.coordinatorTimeoutMs
+        if (need === 'conditions')
+          held.writesUntil = now() + USABLE_LEASE * options.coordinatorTimeoutMs
         done()
       },
       unanswered: () => {
@@ -206,13 +218,19 @@ export class Locks {
       if (isFull || !list.includes(from)) return refuse()
       const allowance = this.#allowanceOf(from, list)
       if (allowance !== undefined && allowance.refill(now()) <= 0) return refuse()
-      this.#claim(key, { node: from, id, allowance, granted: () => send(from, { type: 'confirmed', id }) })
+      this.#claim(key, {
+        node: from,
+        id,
+        allowance,
+        granted: () => send(from, { type: 'confirmed', id })
+      })
     })
   }
 
   #allowanceOf(node: NodeId, list: readonly NodeId[]): TokenBucket | undefined {
     const { options, isDown, now } = this.#init
-    if (mayExport(options, node) || isAmongFirst(options.quorum.n, list, node, isDown)) return undefined
+    if (mayExport(options, node) || isAmongFirst(options.quorum.n, list, node, isDown))
+      return undefined
     return this.#allowances.getOrInsertComputed(node, () => new TokenBucket(WAITING, now()))
   }
 
@@ -226,7 +244,15 @@ export class Locks {
     let lock = this.#locks.get(key)
     if (lock === undefined) {
       const holder = claim.node
-      lock = { key, holder, ids: new Set(), until: 0, waiting: [], isWatched: false, isPinging: false }
+      lock = {
+        key,
+        holder,
+        ids: new Set(),
+        until: 0,
+        waiting: [],
+        isWatched: false,
+        isPinging: false
+      }
       this.#locks.set(key, lock)
     }
     if (lock.holder === claim.node && lock.waiting.length === 0) return this.#grant(lock, [claim])
@@ -279,7 +305,8 @@ export class Locks {
       const [isLent, isAwaited] = [lock.holder !== this.#init.self, lock.waiting.length > 0]
       if (this.#locks.get(lock.key) !== lock || !(isLent || isAwaited)) continue
       // A stranger pays for the time in which it keeps others waiting, even if that overdraws its allowance.
-      if (isAwaited && lock.allowance?.take(now, CHECK_MS) === false) lock.allowance.charge(CHECK_MS)
+      if (isAwaited && lock.allowance?.take(now, CHECK_MS) === false)
+        lock.allowance.charge(CHECK_MS)
       if (now >= lock.until) this.#pass(lock)
       else {
         this.#watch(lock)

@@ -42,10 +42,14 @@ import { type OriginView, plan } from './plan.ts'
 import { aged, BACKLOG_MS } from './receipts.ts'
 import { isInDoubt, newRoute, type Route, replaceList } from './route.ts'
 
-export interface OriginInit extends Pick<Parts, 'self' | 'traits' | 'limits' | 'now' | 'broken' | 'took'> {
+export interface OriginInit
+  extends Pick<Parts, 'self' | 'traits' | 'limits' | 'now' | 'broken' | 'took'> {
   /** Differs between the starts of this node. */
   readonly boot: number
-  readonly options: ReplicationOptions & { readonly isVisitor?: boolean; readonly placement?: string }
+  readonly options: ReplicationOptions & {
+    readonly isVisitor?: boolean
+    readonly placement?: string
+  }
   readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'check' | 'expire'>
   /** Whether this node has yet to meet nodes that may have the only copies of a key. Default: no. */
   readonly isJoining?: () => boolean
@@ -53,7 +57,12 @@ export interface OriginInit extends Pick<Parts, 'self' | 'traits' | 'limits' | '
   readonly demandedQuorum?: () => Quorum | undefined
   readonly hasParted?: OriginView['hasParted']
   /** This node is to serve the request itself. Answered by `answered`. */
-  readonly serve: (id: number, request: ClientRequest, caller: Caller, isRestricted: boolean) => void
+  readonly serve: (
+    id: number,
+    request: ClientRequest,
+    caller: Caller,
+    isRestricted: boolean
+  ) => void
   readonly answer: (id: number, response: ClientResponse) => void
 }
 
@@ -131,7 +140,15 @@ export class Origin {
     const until = now() + options.requestTimeoutMs
     const cancelTimeout = this.#deadlines.set(until, 'request times out', { id, what: 'timeout' })
     const wasJoining = this.#init.isJoining?.() === true
-    const route = newRoute({ id, request, caller, startedAt: now(), until, wasJoining, cancelTimeout })
+    const route = newRoute({
+      id,
+      request,
+      caller,
+      startedAt: now(),
+      until,
+      wasJoining,
+      cancelTimeout
+    })
     this.#routes.set(id, route)
     if (request.op === 'get' && request.ownCopy) return this.#readOwnCopy(route, request)
     replication.nodesOf(request.key, now(), (list) => {
@@ -142,9 +159,13 @@ export class Origin {
 
   // Two coordinators may both write a put with a context. The serial shows that their versions are one request.
   #withSerial(request: ClientRequest, caller: Caller): Caller {
-    const hasContext = request.op === 'put' && request.value !== undefined && request.context !== undefined
+    const hasContext =
+      request.op === 'put' && request.value !== undefined && request.context !== undefined
     if (!hasContext || caller.attempt !== undefined) return caller
-    return { ...caller, serial: `${this.#init.boot.toString(36)} ${(this.#serials++).toString(36)}` }
+    return {
+      ...caller,
+      serial: `${this.#init.boot.toString(36)} ${(this.#serials++).toString(36)}`
+    }
   }
 
   // The get has no effect, so nobody has to recognize its retries.
@@ -166,7 +187,8 @@ export class Origin {
     const { id, request } = route
     const { self, replication, serve, took, now } = this.#init
     // The request may have begun with an old preference list that was being refreshed, so the latest one is taken.
-    if (after !== undefined) route.list = replication.shared.preferences.latest(request.key) ?? route.list
+    if (after !== undefined)
+      route.list = replication.shared.preferences.latest(request.key) ?? route.list
     const delivery = plan(route, this.#view, redirect)
     const isRestricted = delivery !== undefined && 'isRestricted' in delivery
     if (isRestricted && this.#streaks.predict(route) === 'skip') {
@@ -175,12 +197,18 @@ export class Origin {
     }
     // After a decline, nodes that are down are not tried. The client gets the refusal instead.
     const isHopeless =
-      route.declines > 0 && delivery !== undefined && 'to' in delivery && this.#view.isDown(delivery.to)
-    if (delivery === undefined || isHopeless) return this.#fail(route, this.#failover.exhausted(route))
+      route.declines > 0 &&
+      delivery !== undefined &&
+      'to' in delivery &&
+      this.#view.isDown(delivery.to)
+    if (delivery === undefined || isHopeless)
+      return this.#fail(route, this.#failover.exhausted(route))
 
-    if (route.grants > 0) this.#init.broken('a coordinator was asked although another one has permission')
+    if (route.grants > 0)
+      this.#init.broken('a coordinator was asked although another one has permission')
     took(delivery.via)
-    if (after !== undefined) replication.counts.add(after === 'refusal' ? 'movedOnRefusal' : 'movedOnSilence')
+    if (after !== undefined)
+      replication.counts.add(after === 'refusal' ? 'movedOnRefusal' : 'movedOnSilence')
     route.check = undefined
     route.asked = 'to' in delivery ? delivery.to : self
     if (isRestricted) {
@@ -222,7 +250,10 @@ export class Origin {
         type: 'request',
         id: rpc,
         request,
-        caller: { ...this.#callerOf(route), quorum: this.#init.demandedQuorum?.() ?? options.quorum },
+        caller: {
+          ...this.#callerOf(route),
+          quorum: this.#init.demandedQuorum?.() ?? options.quorum
+        },
         ...(knows === undefined ? {} : { knows }),
         ...(check === undefined ? {} : { via: 'checked' })
       }),
@@ -246,7 +277,10 @@ export class Origin {
   #callerOf(route: Route): Caller {
     const { startedAt, mark, cleared } = route
     const mayHaveWaited = startedAt < this.#backlogUntil
-    let caller = aged(route.caller, mayHaveWaited ? Number.POSITIVE_INFINITY : this.#init.now() - startedAt)
+    let caller = aged(
+      route.caller,
+      mayHaveWaited ? Number.POSITIVE_INFINITY : this.#init.now() - startedAt
+    )
     if (mark !== undefined) caller = { ...caller, declined: mark }
     if (cleared.length > 0) caller = { ...caller, cleared }
     return isInDoubt(route) ? { ...caller, isInDoubt: true } : caller
@@ -282,10 +316,15 @@ export class Origin {
     const { replication, options, now } = this.#init
     if (this.#pinged.has(to)) return
     this.#pinged.add(to)
-    replication.shared.rpcs.query(to, now() + options.replicaTimeoutMs, { type: 'ping' }, (pong) => {
-      this.#pinged.delete(to)
-      if (pong === undefined && route.state !== 'permitted') this.#unanswered(route, to)
-    })
+    replication.shared.rpcs.query(
+      to,
+      now() + options.replicaTimeoutMs,
+      { type: 'ping' },
+      (pong) => {
+        this.#pinged.delete(to)
+        if (pong === undefined && route.state !== 'permitted') this.#unanswered(route, to)
+      }
+    )
   }
 
   // ── asking, for a checked get ──
@@ -355,7 +394,8 @@ export class Origin {
       return this.#tryNext(route, 'silence')
     }
     if (this.#init.now() >= route.until) return this.#timeOut(route)
-    const message = 'the coordinator was lost while it wrote; the write may or may not have been made'
+    const message =
+      'the coordinator was lost while it wrote; the write may or may not have been made'
     this.#fail(route, { code: 'TIMEOUT', message })
   }
 
@@ -386,7 +426,10 @@ export class Origin {
 
   #giveUp(route: Route, failure: Failure): void {
     const isMisleading = route.isOutcomeUnknown && effectOf(failure) !== 'unknown'
-    this.#finish(route, { ok: false, failure: isMisleading ? withUnknownOutcome(failure) : failure })
+    this.#finish(route, {
+      ok: false,
+      failure: isMisleading ? withUnknownOutcome(failure) : failure
+    })
   }
 
   #finish(route: Route, response: ClientResponse): void {

@@ -108,7 +108,11 @@ const UNCHECKED_EVERY = 16
  *
  * @param redirect the coordinator that another one has named
  */
-export function plan(progress: Progress, view: OriginView, redirect?: NodeId): Delivery | undefined {
+export function plan(
+  progress: Progress,
+  view: OriginView,
+  redirect?: NodeId
+): Delivery | undefined {
   const { request, list, tried } = progress
   if (mayServeItself(progress, view))
     return { via: request.op === 'put' ? 'local' : 'short', isRestricted: true }
@@ -129,14 +133,18 @@ export function plan(progress: Progress, view: OriginView, redirect?: NodeId): D
     return { via: savesRead ? 'with-copy' : 'forwarded', to }
   }
 
-  const isCheckable = mayReadCopies(homes, view) && homes.includes(to) && mayBeChecked(progress, view)
+  const isCheckable =
+    mayReadCopies(homes, view) && homes.includes(to) && mayBeChecked(progress, view)
   if (!isCheckable) return { via: 'forwarded', to }
   const isSample = (view.checkable + 1) % UNCHECKED_EVERY === 0
   return isSample ? { via: 'forwarded', to, isCheckable: true } : { via: 'short', to }
 }
 
 /** Whether an origin that is not among the homes may ask them for their copies. */
-function mayReadCopies(homes: readonly NodeId[], { isOpenNetwork, hasParted }: OriginView): boolean {
+function mayReadCopies(
+  homes: readonly NodeId[],
+  { isOpenNetwork, hasParted }: OriginView
+): boolean {
   return !isOpenNetwork && !(hasParted && homes.some(hasParted))
 }
 
@@ -150,14 +158,20 @@ function mayServeItself(progress: Progress, view: OriginView): boolean {
   if (r + w <= n) return false
   const homes = list.slice(0, quorum.n)
   if (!homes.includes(self) && (knowsOnlyHomes || !mayReadCopies(homes, view))) return false
-  if (!isOrdinaryGet(request) && !(isDynamoPut(request) && list.slice(0, n).includes(self))) return false
+  if (!isOrdinaryGet(request) && !(isDynamoPut(request) && list.slice(0, n).includes(self)))
+    return false
   const coordinator = list.find((node) => !isDown(node))
   return coordinator !== self && !traits.has(request.key, declinedTrait(request))
 }
 
-function mayBeChecked({ request, caller }: Progress, { quorum: { n, r, w }, traits }: OriginView): boolean {
+function mayBeChecked(
+  { request, caller }: Progress,
+  { quorum: { n, r, w }, traits }: OriginView
+): boolean {
   if (r < 2 || r + w <= n || needsCoordinator(request, caller)) return false
-  return isOrdinaryGet(request) && !('watching' in request) && !traits.has(request.key, 'check declined')
+  return (
+    isOrdinaryGet(request) && !('watching' in request) && !traits.has(request.key, 'check declined')
+  )
 }
 
 /** Whether the request is a put of a plain value with a context. Those without one meet at the coordinator, so that each replaces the last. */
@@ -171,7 +185,10 @@ function isOrdinaryGet(request: ClientRequest): boolean {
 }
 
 /** Whether the request rules out whatever is optimistic. */
-function needsCoordinator(request: ClientRequest, { attempt, capability, object }: Caller): boolean {
+function needsCoordinator(
+  request: ClientRequest,
+  { attempt, capability, object }: Caller
+): boolean {
   // Two nodes that evaluate a condition at the same time could both find it true.
   if (conditionsOf(request) !== undefined) return true
   // Only the coordinator remembers answers for retries. The first attempt at a get gets there anyway if it has a side effect.

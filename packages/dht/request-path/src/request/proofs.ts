@@ -96,7 +96,8 @@ export class Proofs {
 
   /** Checks the proofs of a request, if it has any. Returns the caller with its user. A `login` replaces a proof: it is the user as the origin reports it. */
   prove(request: ClientRequest, caller: Caller): Caller | Failure {
-    const refusal = 'claim' in request && request.claim && this.#claimRefusal(request, request.claim)
+    const refusal =
+      'claim' in request && request.claim && this.#claimRefusal(request, request.claim)
     if (refusal) return refusal
     if (caller.login !== undefined)
       return this.#options.isOpenNetwork ? UNTRUSTED_LOGIN : { ...caller, user: caller.login.user }
@@ -121,7 +122,9 @@ export class Proofs {
     const { code = '' } = request as PutRequest
     try {
       const text = ownerText(request.key, sha256(code), claim.signedAt, termsOf(request, claim))
-      return !isWeakKey(claim.key) && this.#verifier?.isSigned(claim.key, text, claim.signature) === true
+      return (
+        !isWeakKey(claim.key) && this.#verifier?.isSigned(claim.key, text, claim.signature) === true
+      )
     } catch {
       // Any node can send any key and any value.
       return false
@@ -133,7 +136,10 @@ export class Proofs {
     if (claims === undefined)
       return { code: 'PROOF_INVALID', message: 'the user has not signed this request as it is' }
     const { sub: user, jti, aud, ttl } = claims
-    if (aud !== undefined && ![aud].flat().some((name) => this.#verifier?.isOwnCluster(String(name))))
+    if (
+      aud !== undefined &&
+      ![aud].flat().some((name) => this.#verifier?.isOwnCluster(String(name)))
+    )
       return OTHER_CLUSTER
     const expired = expiryFailure(claims, this.#wall())
     if (expired !== undefined) return expired
@@ -143,7 +149,8 @@ export class Proofs {
     const lifetime =
       request.op === 'put' && ttl !== undefined && ttl !== 'keep' ? { ttlMs: durationMs(ttl) } : {}
     const attempt = { id: jti, scope: '', ...caller.attempt, ...lifetime }
-    const numbers = request.op === 'put' && request.quorum !== undefined ? { unnamed: unnamedOf(claims) } : {}
+    const numbers =
+      request.op === 'put' && request.quorum !== undefined ? { unnamed: unnamedOf(claims) } : {}
     return { ...caller, user, request: jti, attempt, ...numbers }
   }
 
@@ -180,7 +187,9 @@ const OTHER_CLUSTER: Failure = {
 /** The numbers of the quorum that the user has not chosen. */
 function unnamedOf(claims: Claims): (keyof Quorum)[] {
   const filledIn = [claims.unnamed].flat()
-  return (['n', 'r', 'w'] as const).filter((name) => claims[name] === undefined || filledIn.includes(name))
+  return (['n', 'r', 'w'] as const).filter(
+    (name) => claims[name] === undefined || filledIn.includes(name)
+  )
 }
 
 function decodePart(part: string): unknown {
@@ -190,7 +199,9 @@ function decodePart(part: string): unknown {
 /** Whether the JWT's header is acceptable. Other members, such as `kid`, are ignored, unless `crit` forbids that (RFC 7515, section 4). */
 function isHeader(header: string): boolean {
   const { alg, typ = 'JWT', crit } = decodePart(header) as Record<string, unknown>
-  return ALGORITHMS.includes(alg) && /^(application\/)?jwt$/i.test(String(typ)) && crit === undefined
+  return (
+    ALGORITHMS.includes(alg) && /^(application\/)?jwt$/i.test(String(typ)) && crit === undefined
+  )
 }
 
 /** Checks the types of the claims. A claim that is an object could throw when it is compared. */
@@ -200,11 +211,18 @@ function isWellFormed({ iat, jti, aud, nbf, exp }: Claims): boolean {
 }
 
 function isId(jti: unknown): boolean {
-  return typeof jti === 'string' && jti.isWellFormed() && Buffer.byteLength(jti) <= IDEMPOTENCY_KEY_CHARACTERS
+  return (
+    typeof jti === 'string' &&
+    jti.isWellFormed() &&
+    Buffer.byteLength(jti) <= IDEMPOTENCY_KEY_CHARACTERS
+  )
 }
 
 /** A failure if the proof has expired or is not valid yet. */
-function expiryFailure({ iat, nbf = -Infinity, exp = Infinity }: Claims, nowMs: number): Failure | undefined {
+function expiryFailure(
+  { iat, nbf = -Infinity, exp = Infinity }: Claims,
+  nowMs: number
+): Failure | undefined {
   const now = nowMs / 1_000
   const seconds = Math.round(iat - now)
   const details = { seconds, allowed: PROOF_MS / 1_000 }
@@ -217,7 +235,11 @@ function expiryFailure({ iat, nbf = -Infinity, exp = Infinity }: Claims, nowMs: 
     }
   }
   if (nbf <= now && now < exp) return undefined
-  return { code: 'PROOF_EXPIRED', message: 'the time is not between "nbf" and "exp" of the proof', details }
+  return {
+    code: 'PROOF_EXPIRED',
+    message: 'the time is not between "nbf" and "exp" of the proof',
+    details
+  }
 }
 
 /**
@@ -245,12 +267,24 @@ export function proofOf(
  * @throws Error if the request has something that nobody can sign
  */
 function signedPart(request: ClientRequest): string {
-  const { op, key, value, code, signature, payload, context, pin, update, conditions, over, ...rest } =
-    request as Partial<
-      PutRequest &
-        Pick<GetRequest, 'payload' | 'watching' | 'ownCopy' | 'instance'> &
-        Pick<DeleteRequest, 'force'>
-    >
+  const {
+    op,
+    key,
+    value,
+    code,
+    signature,
+    payload,
+    context,
+    pin,
+    update,
+    conditions,
+    over,
+    ...rest
+  } = request as Partial<
+    PutRequest &
+      Pick<GetRequest, 'payload' | 'watching' | 'ownCopy' | 'instance'> &
+      Pick<DeleteRequest, 'force'>
+  >
   // Nodes add these. `hasSignedOptions` checks the first three. `watching` and `ownCopy` never let a get change more. Nor does `ownedBy`. A
   // `claim` has its own signature, and `force` is not the user's right. The proof's own `unnamed` overrides the request's.
   const {
@@ -288,7 +322,11 @@ function signedPart(request: ClientRequest): string {
 }
 
 /** Whether the request has the lifetime and the numbers of copies that the user wants. @param base the nodes' defaults */
-function hasSignedOptions(request: ClientRequest, { iat, ttl, n, r, w }: Claims, base: Quorum): boolean {
+function hasSignedOptions(
+  request: ClientRequest,
+  { iat, ttl, n, r, w }: Claims,
+  base: Quorum
+): boolean {
   if (request.op !== 'put') return true
   const { quorum, expiresAt, keeps } = request
   const wanted = (n ?? r ?? w) === undefined ? undefined : parseQuorum({ n, r, w }, base)

@@ -150,7 +150,8 @@ export class Repeats {
 
   arrive(turn: number, request: ClientRequest, caller: Caller, now: Millis): void {
     const { attempt } = caller
-    if (attempt === undefined || !mayTakeEffect(request)) return this.#init.run(turn, request, caller)
+    if (attempt === undefined || !mayTakeEffect(request))
+      return this.#init.run(turn, request, caller)
     const firstSentAt = attempt.elapsedMs ? now - attempt.elapsedMs : undefined
     const names = namesOfAttempt(caller, attempt)
     this.#admit({ turn, request, caller, attempt, names, firstSentAt, waiting: [] }, now)
@@ -162,7 +163,8 @@ export class Repeats {
     for (const name of names) {
       const first = this.#answers.find(name, now)
       if (first !== undefined) {
-        if (first.digest !== digestOfRequest(request, attempt)) return answer(turn, idReused(caller))
+        if (first.digest !== digestOfRequest(request, attempt))
+          return answer(turn, idReused(caller))
         this.counts.add('repeatsAnswered')
         return this.#replay(entry, first.response)
       }
@@ -197,11 +199,14 @@ export class Repeats {
     const entry = this.#byTurn.get(turn)
     if (entry === undefined) return undefined
     if (entry.refusal !== undefined)
-      return this.#mayBeWrittenElsewhere(entry, object.record, now) ? OUTCOME_UNKNOWN : entry.refusal
+      return this.#mayBeWrittenElsewhere(entry, object.record, now)
+        ? OUTCOME_UNKNOWN
+        : entry.refusal
     entry.record = object.record
     entry.hasReceipt = this.#wasOvertaken(entry, object.record, now)
     if (entry.hasReceipt) return this.#outcomeUnknown()
-    if (!isGetOrCall(entry.request)) entry.sawOtherWriter = this.#hasOtherWriter(object.record, now, now)
+    if (!isGetOrCall(entry.request))
+      entry.sawOtherWriter = this.#hasOtherWriter(object.record, now, now)
     if (!this.#isInDoubt(entry, object, now)) return undefined
     if (isGetOrCall(entry.request)) entry.doubt = 'reads'
     else if (!isIdempotent(entry.request, object.record)) return this.#outcomeUnknown()
@@ -212,7 +217,8 @@ export class Repeats {
   // a coincidence.
   #wasOvertaken({ caller, attempt }: OpenRequest, record: ObjectRecord, now: Millis): boolean {
     const fingerprints = fingerprintsIn(record, this.#init.wall())
-    if (fingerprints.length === 0 || !this.#hasOtherWriter(record, now - REMEMBERED_MS, now)) return false
+    if (fingerprints.length === 0 || !this.#hasOtherWriter(record, now - REMEMBERED_MS, now))
+      return false
     return fingerprints.includes(fingerprintOf(caller, attempt))
   }
 
@@ -221,20 +227,34 @@ export class Repeats {
     if (firstSentAt === undefined) return false
     const cleared = new Map(caller.cleared)
     const isNext = list === undefined || list.find((node) => !cleared.has(node)) === this.#init.self
-    return firstSentAt < this.#completeSince || !isNext || this.#mayBeWrittenElsewhere(entry, record, now)
+    return (
+      firstSentAt < this.#completeSince ||
+      !isNext ||
+      this.#mayBeWrittenElsewhere(entry, record, now)
+    )
   }
 
   /** Whether a node that has not cleared the retry may have written the object since its first attempt. */
-  #mayBeWrittenElsewhere({ firstSentAt, caller }: OpenRequest, record: ObjectRecord, now: Millis): boolean {
+  #mayBeWrittenElsewhere(
+    { firstSentAt, caller }: OpenRequest,
+    record: ObjectRecord,
+    now: Millis
+  ): boolean {
     const cleared = [...new Map(caller.cleared).values()]
     return firstSentAt !== undefined && this.#hasOtherWriter(record, firstSentAt, now, cleared)
   }
 
   /** Whether another node may have written the object after `time`. @param except names of last writes, whose nodes do not count */
-  #hasOtherWriter(record: ObjectRecord, time: Millis, now: Millis, except: readonly string[] = []): boolean {
+  #hasOtherWriter(
+    record: ObjectRecord,
+    time: Millis,
+    now: Millis,
+    except: readonly string[] = []
+  ): boolean {
     const since = this.#init.wall() - (now - time) - CLOCK_SKEW_MS
     const isOther = (actor: Actor): boolean =>
-      !this.#init.isOwnActor(actor) && !except.some((name) => name === nameOfLastWrite(record, actor))
+      !this.#init.isOwnActor(actor) &&
+      !except.some((name) => name === nameOfLastWrite(record, actor))
     return Object.entries(record.times ?? {}).some(
       ([actor, second]) => second * 1_000 >= since && !isReceipt(actor) && isOther(actor)
     )
@@ -243,7 +263,8 @@ export class Repeats {
   /** The name of this node's last write in what the turn has read, or '' if there is none. Undefined if this node cannot clear the turn's retry. */
   clearance(turn: number): string | undefined {
     const { firstSentAt, record, hasReceipt } = this.#byTurn.get(turn) ?? {}
-    if (firstSentAt === undefined || firstSentAt < this.#completeSince || hasReceipt) return undefined
+    if (firstSentAt === undefined || firstSentAt < this.#completeSince || hasReceipt)
+      return undefined
     const actor = Object.keys(record?.context ?? {}).findLast(this.#init.isOwnActor)
     return record === undefined || actor === undefined ? '' : nameOfLastWrite(record, actor)
   }
@@ -308,7 +329,10 @@ export function aged(caller: Caller, ms: Millis): Caller {
  * Marks a failure as "outcome unknown" if an earlier attempt may still write. That attempt may reach a coordinator that has room, or, if it needs no
  * permission, one that finds other versions. Any other lasting refusal holds for all attempts.
  */
-function withDoubt({ request, caller, firstSentAt }: OpenRequest, response: ClientResponse): ClientResponse {
+function withDoubt(
+  { request, caller, firstSentAt }: OpenRequest,
+  response: ClientResponse
+): ClientResponse {
   if (response.ok || (firstSentAt === undefined && caller.isInDoubt === undefined)) return response
   const { failure } = response
   const isOpen =
@@ -324,12 +348,15 @@ function isFinal(
   if (effect === 'call') return true
   const code = response.ok ? '' : response.failure.code
   // A write that the disk or a quota has refused may be tried again, unless copies may have reached other nodes.
-  if (NOTHING_STORED.has(code)) return !response.ok && response.failure.details?.outcome !== undefined
+  if (NOTHING_STORED.has(code))
+    return !response.ok && response.failure.details?.outcome !== undefined
   if (effect === 'write') return true
   if (isGetOrCall(request)) {
     // It has only read. A method's answer is still kept if this may be a retry, or if a later call names it as its predecessor (see the top).
     const hasRun = doubt !== 'acts' && (response.ok || code === 'HANDLER_THREW')
-    return hasRun && request.instance !== undefined && (attempt.elapsedMs !== 0 || isFollowed === true)
+    return (
+      hasRun && request.instance !== undefined && (attempt.elapsedMs !== 0 || isFollowed === true)
+    )
   }
   if (response.ok) return true
   // The origin may have moved on, and the next coordinator may have made the write. A retry has to consider that.
@@ -344,7 +371,8 @@ function isFinal(
  */
 function isIdempotent(request: ClientRequest, record: ObjectRecord): boolean {
   if (request.op !== 'put' && request.op !== 'delete') return true
-  if ('code' in request || record.siblings.some(({ kind, code }) => kind === 'value' && code)) return false
+  if ('code' in request || record.siblings.some(({ kind, code }) => kind === 'value' && code))
+    return false
   const { match = '*' } = request.conditions ?? {}
   const seen = match === '*' ? [request.context ?? {}] : match
   return isEmptyRecord(record) || seen.some((context) => descends(context, record.context))

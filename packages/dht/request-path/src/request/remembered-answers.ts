@@ -67,13 +67,17 @@ export class RememberedAnswers {
     }
     const entry = this.#byName.get(name)
     if (entry === undefined) return undefined
-    const { response } = decodeMessage(Buffer.from(entry.encoded, 'latin1')) as Message & { type: 'response' }
+    const { response } = decodeMessage(Buffer.from(entry.encoded, 'latin1')) as Message & {
+      type: 'response'
+    }
     return { digest: entry.digest, response }
   }
 
   /** @param from who is charged for the memory @param names by which a retry finds the answer: its id, and for a signed write also the id in its proof */
   add(from: string, names: readonly string[], { digest, response }: Answer, now: Millis): void {
-    const encoded = Buffer.from(encodeMessage({ type: 'response', id: 0, response })).toString('latin1')
+    const encoded = Buffer.from(encodeMessage({ type: 'response', id: 0, response })).toString(
+      'latin1'
+    )
     const bytes = names.reduce((sum, name) => sum + name.length, OVERHEAD_BYTES + encoded.length)
     const entry = { names, digest, encoded, at: now, bytes }
     const source = this.#sources.get(from) ?? { entries: [], bytes: 0 }

@@ -130,9 +130,14 @@ export class Replies {
   }
 
   /** An object at another node replies to a client of this node. */
-  received(from: NodeId, { key, capability, data }: Message & { type: 'reply' }, now: Millis): void {
+  received(
+    from: NodeId,
+    { key, capability, data }: Message & { type: 'reply' },
+    now: Millis
+  ): void {
     // The leader of an ordered object need not be among the key's nodes. Only the object has been given the capability.
-    if (!this.#byCapability.has(capability) || isOrdered(key)) return this.#accept(key, capability, data)
+    if (!this.#byCapability.has(capability) || isOrdered(key))
+      return this.#accept(key, capability, data)
     this.#init.replication.nodesOf(key, now, (list) => {
       if (list.includes(from)) this.#accept(key, capability, data)
       else this.#init.counts.add('repliesForeign')

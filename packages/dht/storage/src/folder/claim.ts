@@ -112,7 +112,8 @@ function enter(lmdb: Lmdb, folder: string, table: RootDatabase): object {
   try {
     return new Txn((table as unknown as { env: unknown }).env, READ_ONLY)
   } catch (error) {
-    if (!LOCKED.has(Number((error as { code?: unknown }).code))) throw cannotOpen(join(folder, FILE), error)
+    if (!LOCKED.has(Number((error as { code?: unknown }).code)))
+      throw cannotOpen(join(folder, FILE), error)
     throw inUse(folder, process.pid, elsewhere(folder, process.pid) ?? 'in another container')
   }
 }

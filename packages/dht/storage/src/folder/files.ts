@@ -43,7 +43,8 @@ export function fileError(folder: string, error: unknown): unknown {
     const message = `no permission to read and write ${folder} (${code})`
     return new StorageError('NO_PERMISSION', message, {}, error)
   }
-  if (code === 'ENOSPC') return new StorageError('DISK_FULL', `no room to create ${folder}`, {}, error)
+  if (code === 'ENOSPC')
+    return new StorageError('DISK_FULL', `no room to create ${folder}`, {}, error)
   return error
 }
 
@@ -60,7 +61,11 @@ export function draftOf(file: string): string {
 }
 
 /** Renames a file within its folder. Resolves when that is durable. */
-export async function renameFile(from: string, to: string, rename: Rename = renameSync): Promise<void> {
+export async function renameFile(
+  from: string,
+  to: string,
+  rename: Rename = renameSync
+): Promise<void> {
   await whileBlocked(() => rename(from, to))
   syncFolder(dirname(to))
 }

@@ -46,7 +46,9 @@ export async function witnessed(storage: Storage, options: WitnessOptions): Prom
   })
   let count = witnessCount(storage)
   const isOlder = found.some((witness) => witness.count > count)
-  const isCopy = found.some(({ path, born }) => born !== '0' && ![born, '0'].includes(birthOf(path, folder)))
+  const isCopy = found.some(
+    ({ path, born }) => born !== '0' && ![born, '0'].includes(birthOf(path, folder))
+  )
   if (isOlder || isCopy) await whenCopied(isOlder)
   let current = isOlder || isCopy ? undefined : found.pop()
   for (const { path } of found) await removeFile(path)

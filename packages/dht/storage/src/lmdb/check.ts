@@ -195,7 +195,8 @@ function readPage(
   number: bigint,
   length: number
 ): Buffer {
-  if (number >= BigInt(pages)) throw new BadPage('TRUNCATED', number, 'is beyond the end of the file')
+  if (number >= BigInt(pages))
+    throw new BadPage('TRUNCATED', number, 'is beyond the end of the file')
   const page = Buffer.allocUnsafe(length)
   const read = readSync(descriptor, page, 0, length, Number(number) * pageSize)
   const isItself =
@@ -208,7 +209,8 @@ function readPage(
 function readNodes(page: Buffer, number: bigint, ordered: boolean, flags: number): number[] {
   const end = PAGE_HEADER + page.readUInt16LE(20)
   const begin = PAGE_HEADER + page.readUInt16LE(22)
-  const isTree = (flags === BRANCH || flags === LEAF) && end <= begin && begin <= page.length && end % 2 === 0
+  const isTree =
+    (flags === BRANCH || flags === LEAF) && end <= begin && begin <= page.length && end % 2 === 0
   if (!isTree) throw new BadPage('DAMAGED', number, 'is no page of a tree')
   const nodes: number[] = []
   let before: Buffer | undefined
@@ -240,7 +242,8 @@ function checkOverflow(file: PagedFile, leaf: Buffer, data: number): bigint {
   const [first, count] = [leaf.readBigUInt64LE(data), leaf.readBigUInt64LE(data + 16)]
   const page = readPage(file, first, PAGE_HEADER)
   const isRun = (page.readUInt16LE(18) & OVERFLOW) !== 0 && BigInt(page.readUInt32LE(20)) === count
-  if (!isRun || count === 0n) throw new BadPage('DAMAGED', first, 'does not begin the run of pages it should')
+  if (!isRun || count === 0n)
+    throw new BadPage('DAMAGED', first, 'does not begin the run of pages it should')
   if (first + count > BigInt(file.pages))
     throw new BadPage('TRUNCATED', first + count, 'is beyond the end of the file')
   return count

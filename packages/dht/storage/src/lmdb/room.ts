@@ -101,13 +101,17 @@ export class SpaceReserve {
    * @param measure measures the database. That takes a while, so it is only called if the space may not suffice.
    * @returns if the commit depends on free pages: the error for the case that LMDB finds none
    */
-  async provide(changes: readonly Change[], measure: () => DatabaseSize): Promise<StorageError | undefined> {
+  async provide(
+    changes: readonly Change[],
+    measure: () => DatabaseSize
+  ): Promise<StorageError | undefined> {
     this.#measured = undefined
     const demand = addWriteSize(emptyWriteSize(this.#pageBytes), changes)
     // If the tail suffices even by the estimate, the database need not be measured.
     if (this.#estimated !== undefined && !this.#isCapped) {
       this.#estimated = grown(this.#estimated, maxPages(demand, this.#estimated).all)
-      if (this.#pages >= this.#estimated.lastPage + 1 + reservePages(this.#estimated)) return undefined
+      if (this.#pages >= this.#estimated.lastPage + 1 + reservePages(this.#estimated))
+        return undefined
     }
     const extent = measure()
     const { own, all } = maxPages(demand, extent)
@@ -175,7 +179,8 @@ export class SpaceReserve {
    * space might be gone at the next start. The database must be closed already.
    */
   async close(extent: DatabaseSize | undefined): Promise<void> {
-    const end = extent === undefined ? Number.POSITIVE_INFINITY : (extent.lastPage + 1) * this.#pageBytes
+    const end =
+      extent === undefined ? Number.POSITIVE_INFINITY : (extent.lastPage + 1) * this.#pageBytes
     if (!this.#isCapped && (await this.handle.stat()).size > end) await this.handle.truncate(end)
     await this.handle.close()
   }
@@ -194,7 +199,12 @@ export class SpaceReserve {
       } catch (error) {
         this.#isCapped = isDiskFull(error)
         if (this.#isCapped) return error as Error
-        throw new StorageError('WRITE_FAILED', `cannot write ${this.#file}: ${messageOf(error)}`, {}, error)
+        throw new StorageError(
+          'WRITE_FAILED',
+          `cannot write ${this.#file}: ${messageOf(error)}`,
+          {},
+          error
+        )
       }
     }
     this.#isCapped = false
@@ -220,11 +230,15 @@ export class SpaceReserve {
 }
 
 /** Rejects with DISK_FULL unless there is space for a new database. @param file a path where no file is */
-export async function checkFreeSpace(file: string, pages = SPARE_PAGES + MIN_GROWTH_PAGES): Promise<void> {
+export async function checkFreeSpace(
+  file: string,
+  pages = SPARE_PAGES + MIN_GROWTH_PAGES
+): Promise<void> {
   try {
     writeFileSync(file, new Uint8Array(pages * PAGE_BYTES))
   } catch (error) {
-    if (isDiskFull(error)) throw new StorageError('DISK_FULL', `no room to create ${file}`, {}, error)
+    if (isDiskFull(error))
+      throw new StorageError('DISK_FULL', `no room to create ${file}`, {}, error)
     throw error
   } finally {
     await removeFile(file)
@@ -232,7 +246,10 @@ export async function checkFreeSpace(file: string, pages = SPARE_PAGES + MIN_GRO
 }
 
 /** The maximum number of pages that a commit can take: `own` for the changed trees, and `all` with LMDB's overhead. */
-function maxPages(demand: WriteSize, { usedPages, depth }: DatabaseSize): { own: number; all: number } {
+function maxPages(
+  demand: WriteSize,
+  { usedPages, depth }: DatabaseSize
+): { own: number; all: number } {
   // LMDB copies the pages from the root to each changed entry. In the worst case no two changes share a page. No page is copied twice.
   const copied = Math.min(demand.changes * (depth + 1), usedPages)
   const own = copied + newPages(demand)
@@ -243,9 +260,13 @@ function maxPages(demand: WriteSize, { usedPages, depth }: DatabaseSize): { own:
  * The most pages for changes that are written in several commits. They come in key order, in at most two runs (the generations of
  * log/pending.ts). So no page is copied more than twice, except where one commit ends and the next one begins.
  */
-function maxPagesOfBatches(demand: WriteSize, { branchPages, depth, usedPages }: DatabaseSize): number {
+function maxPagesOfBatches(
+  demand: WriteSize,
+  { branchPages, depth, usedPages }: DatabaseSize
+): number {
   const bytes = demand.leafBytes + demand.overflowPages * demand.pageBytes
-  const pieces = 1 + Math.ceil(demand.changes / CHECKPOINT_CHANGES) + Math.ceil(bytes / CHECKPOINT_BYTES)
+  const pieces =
+    1 + Math.ceil(demand.changes / CHECKPOINT_CHANGES) + Math.ceil(bytes / CHECKPOINT_BYTES)
   const added = newPages(demand)
   const leaves = Math.min(demand.changes, 2 * (usedPages + added))
   const branches = Math.min(demand.changes * depth, 2 * (branchPages + Math.ceil(added / 16)))
@@ -255,7 +276,11 @@ function maxPagesOfBatches(demand: WriteSize, { branchPages, depth, usedPages }:
 }
 
 /** The size of a write after further changes are added, or with the sign -1 taken away. */
-export function addWriteSize(demand: WriteSize, changes: readonly Change[], sign: 1 | -1 = 1): WriteSize {
+export function addWriteSize(
+  demand: WriteSize,
+  changes: readonly Change[],
+  sign: 1 | -1 = 1
+): WriteSize {
   const { pageBytes } = demand
   const maxInLeaf = pageBytes * LEAF_PART
   let { leafBytes, overflowPages } = demand

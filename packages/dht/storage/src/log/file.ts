@@ -15,7 +15,12 @@ import { crc32 } from 'node:zlib'
 import { steadyMs } from '@halley/clock'
 import { readWholeSync } from '@halley/clock/files'
 import { PRIVATE_FILE, syncFolder } from '../folder/files.ts'
-import { LOG_BLOCK_BYTES, LOG_BLOCKING_BYTES, LOG_BLOCKING_MS, LOG_SEGMENT_BYTES } from '../limits.ts'
+import {
+  LOG_BLOCK_BYTES,
+  LOG_BLOCKING_BYTES,
+  LOG_BLOCKING_MS,
+  LOG_SEGMENT_BYTES
+} from '../limits.ts'
 import { SALT_BYTES } from './frame.ts'
 
 export interface LogFile {

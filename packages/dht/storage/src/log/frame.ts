@@ -68,8 +68,10 @@ export function readFrame(bytes: Buffer, at: number, salt: Uint8Array): Frame | 
   if (at + HEAD_BYTES > bytes.length) return undefined
   const length = announcedLength(bytes.subarray(at))
   if (at + length > bytes.length) return undefined
-  if (Buffer.compare(bytes.subarray(at + SALT_AT, at + SALT_AT + SALT_BYTES), salt) !== 0) return undefined
-  if (bytes.readUInt32LE(at) !== crc32(bytes.subarray(at + LENGTH_AT, at + length))) return undefined
+  if (Buffer.compare(bytes.subarray(at + SALT_AT, at + SALT_AT + SALT_BYTES), salt) !== 0)
+    return undefined
+  if (bytes.readUInt32LE(at) !== crc32(bytes.subarray(at + LENGTH_AT, at + length)))
+    return undefined
   const sequence = bytes.readUIntLE(at + SEQUENCE_AT, SEQUENCE_BYTES)
   return { sequence, length, content: bytes.subarray(at + HEAD_BYTES, at + length) }
 }
@@ -87,7 +89,9 @@ export function readChanges(content: Uint8Array): Change[] | undefined {
     const valueAt = at + CHANGE_HEAD_BYTES + keyLength
     const end = valueAt + Math.max(0, storedLength - 1)
     const isWithinLimits =
-      keyLength > 0 && keyLength <= KEY_MAX_BYTES && storedLength <= VALUE_MAX_BYTES + SEAL_BYTES + 1
+      keyLength > 0 &&
+      keyLength <= KEY_MAX_BYTES &&
+      storedLength <= VALUE_MAX_BYTES + SEAL_BYTES + 1
     if (space === undefined || !isWithinLimits || end > content.length) return undefined
     const key = content.subarray(at + CHANGE_HEAD_BYTES, valueAt)
     changes.push({ space, key, value: storedLength === 0 ? null : content.subarray(valueAt, end) })

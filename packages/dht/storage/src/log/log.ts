@@ -69,7 +69,11 @@ export class Log {
 }
 
 /** The frames with a higher number than `applied`, in order. */
-export function framesAfter(segments: readonly Buffer[], salt: Uint8Array, applied: number): Frame[] {
+export function framesAfter(
+  segments: readonly Buffer[],
+  salt: Uint8Array,
+  applied: number
+): Frame[] {
   return segments
     .flatMap((segment) => framesOf(segment, salt, applied))
     .sort((a, b) => a.sequence - b.sequence)

@@ -125,7 +125,10 @@ class LoggedEngine implements Engine {
   async #append(log: Log, changes: readonly Change[]): Promise<boolean> {
     const length = frameLength(changes)
     if (length > LOG_FRAME_MAX_BYTES || changes.length > LOG_SEGMENT_CHANGES) return false
-    if (!log.fits(length) || this.#pending.newer.demand.changes + changes.length > LOG_SEGMENT_CHANGES) {
+    if (
+      !log.fits(length) ||
+      this.#pending.newer.demand.changes + changes.length > LOG_SEGMENT_CHANGES
+    ) {
       await this.#checkpointed()
       this.#beginCheckpoint()
     }
@@ -185,7 +188,10 @@ class LoggedEngine implements Engine {
     if (this.#log === undefined || this.#pending.newer.isEmpty || this.#broken !== undefined) return
     const generation = this.#pending.nextGeneration()
     this.#log.nextSegment()
-    this.#checkpoint = this.#writeToDatabase(generation, logNote(this.#log.salt, this.#log.last)).then(
+    this.#checkpoint = this.#writeToDatabase(
+      generation,
+      logNote(this.#log.salt, this.#log.last)
+    ).then(
       () => {
         this.#checkpoint = undefined
         this.#pending.dropOlder()
@@ -225,7 +231,8 @@ class LoggedEngine implements Engine {
     if (now - this.#committedAt > LOG_SERIES_PAUSE_MS) this.#commits = 0
     this.#committedAt = now
     this.#commits++
-    if (this.#commits % LOG_RETRY_COMMITS === LOG_FIRST_COMMIT) this.#creatingLog ??= this.#makeDraft()
+    if (this.#commits % LOG_RETRY_COMMITS === LOG_FIRST_COMMIT)
+      this.#creatingLog ??= this.#makeDraft()
     if (this.#draftSalt === undefined) return undefined
     const salt = this.#draftSalt
     // `close` removes a log file that is not in use. From here on the database may know the log, so the file must stay.

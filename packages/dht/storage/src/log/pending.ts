@@ -38,7 +38,8 @@ export class Generation {
       if (change.value === null && earlier?.isNew === true && earlier.value !== null) {
         space.delete(key)
         cancelled.push(earlier, change)
-      } else space.set(key, change.isNew === true && earlier !== undefined ? asKnown(change) : change)
+      } else
+        space.set(key, change.isNew === true && earlier !== undefined ? asKnown(change) : change)
     }
     this.demand = addWriteSize(addWriteSize(this.demand, changes), cancelled, -1)
     this.isEmpty &&= changes.length === 0
@@ -138,16 +139,30 @@ export function mergedChunk(
     const stored = database.chunk(space, rest, wanted, bytes)
     const end = stored.at(-1)?.key
     // Changes after the last entry of this chunk belong to the next one.
-    const found = merge(stored, changesUpTo(pending, space, rest, end), entries, bytes, span.reverse ? -1 : 1)
+    const found = merge(
+      stored,
+      changesUpTo(pending, space, rest, end),
+      entries,
+      bytes,
+      span.reverse ? -1 : 1
+    )
     if (found.length > 0 || end === undefined) return found
     rest = spanBeyond(rest, end)
     wanted = Math.min(MAX_ENTRIES, wanted * GROWTH)
   }
 }
 
-function changesUpTo(pending: PendingChanges, space: Space, span: Span, end?: Uint8Array): Change[] {
+function changesUpTo(
+  pending: PendingChanges,
+  space: Space,
+  span: Span,
+  end?: Uint8Array
+): Change[] {
   if (end === undefined) return pending.within(space, span)
-  const earlier = pending.within(space, span.reverse ? { ...span, after: end } : { ...span, before: end })
+  const earlier = pending.within(
+    space,
+    span.reverse ? { ...span, after: end } : { ...span, before: end }
+  )
   const last = pending.get(space, end)
   return last === undefined ? earlier : [...earlier, last]
 }
@@ -163,7 +178,11 @@ function merge(
   const found: Entry[] = []
   let left = bytes
   let [entryAt, changeAt] = [0, 0]
-  while (found.length < entries && left > 0 && (entryAt < stored.length || changeAt < changes.length)) {
+  while (
+    found.length < entries &&
+    left > 0 &&
+    (entryAt < stored.length || changeAt < changes.length)
+  ) {
     const [entry, change] = [stored[entryAt], changes[changeAt]]
     // Negative if the stored entry comes first, and 0 if the change replaces it.
     let order = entry === undefined ? 1 : -1
@@ -180,5 +199,7 @@ function merge(
 
 /** A copy of the entry that the change makes; undefined if it removes one. */
 function entryOf({ key, value }: Change): Entry | undefined {
-  return value === null ? undefined : { key: new Uint8Array(borrowBytes(key)), value: new Uint8Array(value) }
+  return value === null
+    ? undefined
+    : { key: new Uint8Array(borrowBytes(key)), value: new Uint8Array(value) }
 }

@@ -28,7 +28,11 @@ interface LogNote {
   readonly isOpen: boolean
 }
 
-export function logNote(salt: Uint8Array, applied: number, state: 'open' | 'closed' = 'open'): Note {
+export function logNote(
+  salt: Uint8Array,
+  applied: number,
+  state: 'open' | 'closed' = 'open'
+): Note {
   return [NOTE, `${Buffer.from(salt).toString('hex')} ${applied} ${state}`]
 }
 
@@ -42,7 +46,8 @@ export async function recoverLog(base: LmdbEngine, file: string): Promise<Log | 
     await renameFile(draftOf(file), file)
   await removeFile(draftOf(file))
   if (!existsSync(file)) {
-    if (note?.isOpen) throw damaged(file, 'is missing, and it may have changes that the database lacks')
+    if (note?.isOpen)
+      throw damaged(file, 'is missing, and it may have changes that the database lacks')
     return undefined
   }
   const salt = saltOf(file)
@@ -66,14 +71,20 @@ export async function recoverLog(base: LmdbEngine, file: string): Promise<Log | 
  */
 export async function closeLog(base: LmdbEngine): Promise<void> {
   const note = readNote(base)
-  if (note?.isOpen) await base.notes.set(...logNote(Buffer.from(note.salt, 'hex'), note.applied, 'closed'))
+  if (note?.isOpen)
+    await base.notes.set(...logNote(Buffer.from(note.salt, 'hex'), note.applied, 'closed'))
 }
 
 /**
  * Writes the frames after `applied` to the database. This is idempotent, so the process may crash at any time.
  * @returns the highest number that a frame has had
  */
-async function replay(base: LmdbEngine, file: string, salt: Uint8Array, applied: number): Promise<number> {
+async function replay(
+  base: LmdbEngine,
+  file: string,
+  salt: Uint8Array,
+  applied: number
+): Promise<number> {
   const segments = readSegments(file)
   if (segments === undefined) throw damaged(file, 'has the wrong length')
   const pending = new Generation(base.pageBytes)
@@ -82,7 +93,10 @@ async function replay(base: LmdbEngine, file: string, salt: Uint8Array, applied:
   for (const [index, { sequence, content }] of frames.entries()) {
     const expected = applied + 1 + index
     if (sequence !== expected)
-      throw damaged(file, `is incomplete: frame ${expected} is missing, and frame ${sequence} is there`)
+      throw damaged(
+        file,
+        `is incomplete: frame ${expected} is missing, and frame ${sequence} is there`
+      )
     const changes = readChanges(content)
     if (changes === undefined) throw damaged(file, `has a malformed frame ${sequence}`)
     pending.add(changes)
@@ -111,7 +125,9 @@ export function* commitBatches(changes: Iterable<Change>): Generator<Change[]> {
 
 function readNote(base: LmdbEngine): LogNote | undefined {
   const [salt, applied, state] = base.notes.get(NOTE)?.split(' ') ?? []
-  return salt === undefined ? undefined : { salt, applied: Number(applied), isOpen: state === 'open' }
+  return salt === undefined
+    ? undefined
+    : { salt, applied: Number(applied), isOpen: state === 'open' }
 }
 
 function saltOf(file: string): string | undefined {

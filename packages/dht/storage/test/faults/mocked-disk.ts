@@ -43,7 +43,10 @@ export async function mockedDisk(): Promise<Disk & Disposable> {
   function systemError(): Error {
     const { error } = plan!.fault
     const code = error === 'EDQUOT' ? 'UNKNOWN' : error
-    return Object.assign(new Error(`${error}: told to fail`), { code, errno: -constants.errno[error] })
+    return Object.assign(new Error(`${error}: told to fail`), {
+      code,
+      errno: -constants.errno[error]
+    })
   }
 
   function now<T>(fate: Fate, call: () => T): T {
@@ -63,7 +66,13 @@ export async function mockedDisk(): Promise<Disk & Disposable> {
   const fileOf = (fd: number): string => basename(fs.readlinkSync(`/proc/self/fd/${fd}`))
   const { writeSync, fsyncSync, renameSync } = fs
 
-  function write(fd: number, bytes: Uint8Array, offset: number, length: number, at: number): number {
+  function write(
+    fd: number,
+    bytes: Uint8Array,
+    offset: number,
+    length: number,
+    at: number
+  ): number {
     const file = plan === undefined ? '' : fileOf(fd)
     // The thousands of blocks of a new log are all alike.
     const isPoint = file !== 'halley.log.new' || at <= LOG_BLOCK_BYTES
@@ -74,7 +83,9 @@ export async function mockedDisk(): Promise<Disk & Disposable> {
       length === PAGE_BYTES &&
       at % (128 * length) > 0
     const fate = isPoint && !isSkipped ? fateOf(file, true) : 'works'
-    return now(fate, () => writeSync(fd, bytes, offset, fate === 'short' ? length >> 1 : length, at))
+    return now(fate, () =>
+      writeSync(fd, bytes, offset, fate === 'short' ? length >> 1 : length, at)
+    )
   }
 
   type Written = (error: unknown, bytesWritten: number) => void
@@ -96,7 +107,8 @@ export async function mockedDisk(): Promise<Disk & Disposable> {
         )
       },
       fsyncSync: (fd: number) => now(fateOf(fileOf(fd), false), () => fsyncSync(fd)),
-      renameSync: (from: string, to: string) => now(fateOf(basename(to), false), () => renameSync(from, to))
+      renameSync: (from: string, to: string) =>
+        now(fateOf(basename(to), false), () => renameSync(from, to))
     }),
     replace(handles, {
       async write(this: FileHandle, bytes: Uint8Array, offset: number, length: number, at: number) {

@@ -18,7 +18,11 @@ const LATE_ERROR: Fault = { error: 'EIO', isShort: false, arrives: true, lasts: 
 
 const FAULTS: Record<keyof typeof WORKLOADS, readonly Fault[]> = {
   'the first frame of a segment': faultsThatLast('once'),
-  'a later frame': [...faultsThatLast('once'), ...faultsThatLast('file'), ...faultsThatLast('disk')],
+  'a later frame': [
+    ...faultsThatLast('once'),
+    ...faultsThatLast('file'),
+    ...faultsThatLast('disk')
+  ],
   'a checkpoint, and a commit that is too large for the log': [FULL_DISK, LATE_ERROR],
   'the beginning of a log': [LATE_ERROR],
   'a compaction, which ends the log': [LATE_ERROR]
@@ -48,7 +52,8 @@ describe('a disk error and a kill leave what was acknowledged', {
         const { set } = base.notes
         base.notes.set = () => Promise.reject(new StorageError('DISK_FULL', 'told to fail'))
         disk.fail(0, { ...FULL_DISK, arrives: true, lasts: 'file' })
-        for (const key of 'ab') await assert.rejects(storage.write([put(key, '1')]), { code: 'WRITE_FAILED' })
+        for (const key of 'ab')
+          await assert.rejects(storage.write([put(key, '1')]), { code: 'WRITE_FAILED' })
         assert.equal(disk.hit(), 'halley.log')
         await assert.rejects(storage.recover(), { code: 'WRITE_FAILED' })
         base.notes.set = set

@@ -18,7 +18,13 @@ for (const lasts of ['once', 'file', 'disk'])
       it(name, () =>
         withFolder(async (folder) => {
           const [library, plan] = [join(folder, 'preload.so'), join(folder, 'plan')]
-          await run('gcc', ['-shared', '-fPIC', '-o', library, join(import.meta.dirname, 'preload.c')])
+          await run('gcc', [
+            '-shared',
+            '-fPIC',
+            '-o',
+            library,
+            join(import.meta.dirname, 'preload.c')
+          ])
           writeFileSync(plan, new Uint8Array(64))
           const env = { ...process.env, LD_PRELOAD: library, FAULT_PLAN: plan }
           const words = [join(import.meta.dirname, 'preloaded-disk.ts'), name, lasts]

@@ -1,7 +1,15 @@
 // Fails each write and sync of a workload in turn, in each way, and checks what a kill then leaves.
 // The disk that injects the faults is either mocked-disk.ts or preloaded-disk.ts.
 import assert from 'node:assert/strict'
-import { cpSync, existsSync, readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  truncateSync,
+  writeFileSync
+} from 'node:fs'
 import { join } from 'node:path'
 import { mock } from 'node:test'
 import { setTimeout as wait } from 'node:timers/promises'
@@ -94,7 +102,12 @@ export interface Workload {
 const write = (writer: Writer): Promise<void> => writer.write()
 
 export const WORKLOADS = {
-  'the first frame of a segment': { hasLog: true, earlierWrites: 0, steps: [write], file: 'halley.log' },
+  'the first frame of a segment': {
+    hasLog: true,
+    earlierWrites: 0,
+    steps: [write],
+    file: 'halley.log'
+  },
   // After so many fast writes, the next one blocks the event loop.
   'a later frame': { hasLog: true, earlierWrites: 6, steps: [write], file: 'halley.log' },
   'a checkpoint, and a commit that is too large for the log': {
@@ -141,7 +154,8 @@ export function sweep(disk: Disk, workload: Workload, faults: readonly Fault[]):
       for (let call = 0; ; call++)
         for (const fault of faults) {
           const file = await trial(disk, workload, fault, call, create)
-          if (file === undefined) return assert.ok(hit.has(workload.file), `only ${[...hit]} were hit`)
+          if (file === undefined)
+            return assert.ok(hit.has(workload.file), `only ${[...hit]} were hit`)
           hit.add(file)
         }
     } finally {
@@ -201,7 +215,8 @@ function trial(
       await writer.storage.recover().catch((error: StorageError) => {
         assert.equal(error.code, 'WRITE_FAILED')
         // The error that follows a short write may be still to come.
-        if (fault.lasts === 'once' && !fault.isShort) assert.match(error.message, /restart the node/)
+        if (fault.lasts === 'once' && !fault.isShort)
+          assert.match(error.message, /restart the node/)
       })
       await writer.write()
       kill()
@@ -228,7 +243,9 @@ function trial(
 async function contentOf(folder: string): Promise<{ present: number[]; last: number | undefined }> {
   const storage = await openLmdbStorage({ folder })
   try {
-    const present = [...storage.scan('record')].map(({ key }) => Number(text(key))).sort((a, b) => a - b)
+    const present = [...storage.scan('record')]
+      .map(({ key }) => Number(text(key)))
+      .sort((a, b) => a - b)
     const last = text(storage.read('index', bytes('last')))
     return { present, last: last === undefined ? undefined : Number(last) }
   } finally {
@@ -256,7 +273,11 @@ export function sweepBackup(disk: Disk, faults: readonly Fault[]): Promise<void>
         const saved = await openLmdbStorage({ folder })
         const found = [saved.actor, scanned(saved, 'record'), scanned(saved, 'index')]
         await saved.close()
-        assert.deepEqual(found, [source.actor, 'a', 'b'], `${nameOf(fault)}, at call ${call} (${file})`)
+        assert.deepEqual(
+          found,
+          [source.actor, 'a', 'b'],
+          `${nameOf(fault)}, at call ${call} (${file})`
+        )
       }
   })
 }

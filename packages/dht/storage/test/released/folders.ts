@@ -15,6 +15,7 @@ export const RELEASED_FOLDERS = ['2a835b8', 'e101958'].flatMap((commit) => [
 export function unpackReleased(name: string, folder: string): void {
   for (const file of ['mdb', 'log']) {
     const packed = join(import.meta.dirname, `${name}.${file}.gz`)
-    if (existsSync(packed)) writeFileSync(join(folder, `halley.${file}`), gunzipSync(readFileSync(packed)))
+    if (existsSync(packed))
+      writeFileSync(join(folder, `halley.${file}`), gunzipSync(readFileSync(packed)))
   }
 }

@@ -32,7 +32,9 @@ export class Signatures {
     if (known?.key === key && isSame(known.entry, entry)) return true
     const text = signedText(key, entry)
     try {
-      if (!(await verify(fromBase64Url(entry.author), fromBase64Url(entry.signature), bytesOf(text))))
+      if (
+        !(await verify(fromBase64Url(entry.author), fromBase64Url(entry.signature), bytesOf(text)))
+      )
         return false
     } catch {
       // The key or the signature is malformed.
@@ -50,7 +52,11 @@ export class Signatures {
 
 function isSame(a: UnsignedEntry, b: UnsignedEntry): boolean {
   return (
-    a.author === b.author && a.name === b.name && a.seq === b.seq && a.kind === b.kind && a.body === b.body
+    a.author === b.author &&
+    a.name === b.name &&
+    a.seq === b.seq &&
+    a.kind === b.kind &&
+    a.body === b.body
   )
 }
 
@@ -82,9 +88,17 @@ export class Cipher {
   }
 
   /** The nonce and the ciphertext, in base64url. */
-  async encrypt(key: string, entry: Pick<SignedEntry, 'author' | 'name'>, text: string): Promise<string> {
+  async encrypt(
+    key: string,
+    entry: Pick<SignedEntry, 'author' | 'name'>,
+    text: string
+  ): Promise<string> {
     const nonce = crypto.getRandomValues(new Uint8Array(NONCE_BYTES))
-    const encrypted = await crypto.subtle.encrypt(algorithm(key, entry, nonce), this.#secret, bytesOf(text))
+    const encrypted = await crypto.subtle.encrypt(
+      algorithm(key, entry, nonce),
+      this.#secret,
+      bytesOf(text)
+    )
     return toBase64Url(nonce) + toBase64Url(new Uint8Array(encrypted))
   }
 

@@ -3,7 +3,13 @@
 //
 // An owned key holds signed entries, one of which has the owner's rules. These give each author a standing: a member is the owner or a listed writer, and a
 // guest's entry counts if the owner's validator accepts it. `history.validator` is the number (`seq`) of the rules that last changed the validator.
-import { latestEntries, rulesOf, type SignedEntry, type SignedRules, standingOf } from '@halley/model/entries'
+import {
+  latestEntries,
+  rulesOf,
+  type SignedEntry,
+  type SignedRules,
+  standingOf
+} from '@halley/model/entries'
 import { HalleyError } from '../errors.ts'
 import { States } from '../states.ts'
 
@@ -95,14 +101,20 @@ export function watchAt<Gateway>(
  * The reader assumes that one of any `needed` gateways is honest. So a gateway that is caught forging counts as having answered, but one
  * that fails does not: it may be the honest one.
  */
-function merged(key: string, shown: readonly Shown[], needed: number, total: number): Shown | undefined {
+function merged(
+  key: string,
+  shown: readonly Shown[],
+  needed: number,
+  total: number
+): Shown | undefined {
   const errors = shown.filter((one) => one instanceof Error)
   const answers = shown.filter((one): one is Verified => !(one instanceof Error))
   const failures = errors.filter(
     (error) => !(error instanceof HalleyError && error.code === 'SIGNATURE_INVALID')
   )
   const forgeries = errors.length - failures.length
-  if (answers.length > 0 && answers.length + forgeries >= needed) return union(key, answers, forgeries)
+  if (answers.length > 0 && answers.length + forgeries >= needed)
+    return union(key, answers, forgeries)
   if (shown.length < total && total - failures.length >= needed) return undefined
   const [failure = errors[0]] = failures
   if (!(failure instanceof HalleyError) || failures.length === 0) return failure

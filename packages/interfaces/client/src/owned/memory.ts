@@ -3,7 +3,14 @@
 // is an author with a name, and holds one entry; the owner's rules have the slot `rules`.
 //
 // An entry may also vanish for a good reason: new rules may have removed it. Their history (rules.ts) tells whether that can be so.
-import { ownerOf, rulesOf, type SignedEntry, type Standing, slotOf, standingOf } from '@halley/model/entries'
+import {
+  ownerOf,
+  rulesOf,
+  type SignedEntry,
+  type Standing,
+  slotOf,
+  standingOf
+} from '@halley/model/entries'
 
 /** The part of `localStorage` that the client uses. */
 export interface Memory {
@@ -53,7 +60,8 @@ export class History {
     // The entries that have been missing longest come last, so that a gateway cannot push them out.
     const guests = gaps.filter(({ standing }) => standing === 'guest').slice(-MISSING_GUESTS)
     const members = gaps.filter(({ standing }) => standing === 'member')
-    for (const { slot, seq, isRequired } of [...members, ...guests]) seen.set(slot, isRequired ? seq : -seq)
+    for (const { slot, seq, isRequired } of [...members, ...guests])
+      seen.set(slot, isRequired ? seq : -seq)
     if (seen.entries().some(([slot, seq]) => before.get(slot) !== seq)) this.#store.set(key, seen)
   }
 
@@ -96,18 +104,28 @@ export interface Gap extends Pick<SignedEntry, 'author' | 'name' | 'seq'> {
 function gapsIn(key: string, entries: readonly SignedEntry[], seen: Seen, shown: Seen): Gap[] {
   const lacking = [...seen].filter(([slot, seq]) => (shown.get(slot) ?? 0) < Math.abs(seq))
   if (lacking.length === 0) return []
-  const [owner, rules, seenRules] = [ownerOf(key) as string, rulesOf(entries), seen.get('rules') ?? 0]
+  const [owner, rules, seenRules] = [
+    ownerOf(key) as string,
+    rulesOf(entries),
+    seen.get('rules') ?? 0
+  ]
   const { writers, banned, validator = 0 } = rules.history ?? {}
   return lacking.flatMap(([slot, remembered]) => {
     const author = slot === 'rules' ? owner : slot.slice(0, owner.length)
     const entry = { author, name: slot.slice(owner.length + 1), seq: Math.abs(remembered) }
     const standing = standingOf(key, rules, entry)
     // When the rules last changed this author's rights. A change after the rules that the client has seen may have removed the entry.
-    const changes = [writers?.[author] ?? 0, banned?.[author] ?? 0, standing === 'guest' ? validator : 0]
+    const changes = [
+      writers?.[author] ?? 0,
+      banned?.[author] ?? 0,
+      standing === 'guest' ? validator : 0
+    ]
     const mayBeRemoved =
       author !== owner && (shown.get('rules') ?? 0) > seenRules && Math.max(...changes) > seenRules
     const isRequired = remembered > 0 && !mayBeRemoved
-    return standing === 'stranger' ? [] : { ...entry, slot, standing, isRequired, isOlder: shown.has(slot) }
+    return standing === 'stranger'
+      ? []
+      : { ...entry, slot, standing, isRequired, isOlder: shown.has(slot) }
   })
 }
 

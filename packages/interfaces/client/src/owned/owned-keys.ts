@@ -128,7 +128,10 @@ export function ownedKeys(
   },
   options: OwnedKeysOptions = {}
 ): OwnedKeys {
-  refuseUnknown('ownedKeys', options, { user: true, memory: true } satisfies OptionNames<OwnedKeysOptions>)
+  refuseUnknown('ownedKeys', options, {
+    user: true,
+    memory: true
+  } satisfies OptionNames<OwnedKeysOptions>)
   return new OwnedKeys(node.owned, options, { isValid: async () => true })
 }
 
@@ -159,7 +162,10 @@ export class OwnedKeys {
    * Gets and verifies a key such as `${user.id}/profile`.
    * @throws HalleyError SIGNATURE_INVALID, STEPPED_BACK, DECRYPTION_FAILED, …
    */
-  async get<T = Value, E = Value>(key: string, options: OwnedGetOptions = {}): Promise<OwnedResult<T, E>> {
+  async get<T = Value, E = Value>(
+    key: string,
+    options: OwnedGetOptions = {}
+  ): Promise<OwnedResult<T, E>> {
     const cipher = await prepare(key, options, 'everyHome', 'gateways')
     return resultOf(key, await this.#read(key, options), cipher)
   }
@@ -175,14 +181,27 @@ export class OwnedKeys {
     const states =
       needed === 1
         ? this.#watchOne(key, this.#source, signal)
-        : watchAt(key, this.#gateways, needed, (one, done) => this.#watchOne(key, one, either(done, signal)))
-    let last: OwnedResult<T, E> = { found: false, entries: [], rules: {}, skipped: 0, forged: 0, missing: [] }
+        : watchAt(key, this.#gateways, needed, (one, done) =>
+            this.#watchOne(key, one, either(done, signal))
+          )
+    let last: OwnedResult<T, E> = {
+      found: false,
+      entries: [],
+      rules: {},
+      skipped: 0,
+      forged: 0,
+      missing: []
+    }
     for await (const state of states) {
       let failure = state instanceof Error ? state : undefined
       try {
         // A state may be behind merely because a write of this client has overtaken it. The read then finds a later one.
         if (!(state instanceof Error))
-          last = await resultOf(key, await this.#accept(key, state, this.#history.of(key), options), cipher)
+          last = await resultOf(
+            key,
+            await this.#accept(key, state, this.#history.of(key), options),
+            cipher
+          )
       } catch (thrown) {
         if (signal?.aborted) return
         if (!(thrown instanceof Error && 'code' in thrown)) throw thrown
@@ -206,13 +225,19 @@ export class OwnedKeys {
   }
 
   /** Writes an entry with a new, random name. */
-  add<T = Value>(key: string, value: Sent<T>, options: OwnedWatchOptions = {}): Promise<OwnedWrite> {
+  add<T = Value>(
+    key: string,
+    value: Sent<T>,
+    options: OwnedWatchOptions = {}
+  ): Promise<OwnedWrite> {
     return this.put(key, value, { ...options, name: newId() })
   }
 
   /** Deletes the value, or with `name` one of the user's entries. The deletion is signed, and is kept. */
   delete(key: string, options: OwnedPutOptions = {}): Promise<OwnedWrite> {
-    return this.#inTurn(key, () => this.#write(key, options, async () => ({ kind: 'deleted', body: '' })))
+    return this.#inTurn(key, () =>
+      this.#write(key, options, async () => ({ kind: 'deleted', body: '' }))
+    )
   }
 
   /** The owner changes the settings that it names, and `null` clears one. Entries that the rules then do not permit are removed. */
@@ -229,10 +254,14 @@ export class OwnedKeys {
       let isComplete = true
       let rules: Rules | undefined
       const contentOf = async ({ author }: Pick<SignedEntry, 'author'>): Promise<Content> => {
-        if (author !== ownerOf(key)) throw new HalleyError('NOT_A_WRITER', 'only the owner can share a key')
+        if (author !== ownerOf(key))
+          throw new HalleyError('NOT_A_WRITER', 'only the owner can share a key')
         // Only the rules have to be current: the owner must be able to revoke a writer whose entries are missing.
         const seen = this.#history.of(key).get('rules') ?? 0
-        const { entries } = await this.#verify(key, await this.#source.read(key, { everyHome: true, signal }))
+        const { entries } = await this.#verify(
+          key,
+          await this.#source.read(key, { everyHome: true, signal })
+        )
         const replaced = entries.find(({ kind }) => kind === 'rules')?.seq ?? 0
         if (replaced < seen) throw steppedBack()
         const seq = Math.max(Math.floor(wallMs()), replaced + 1)
@@ -314,7 +343,10 @@ export class OwnedKeys {
       const order = latest === undefined ? -1 : compareEntries(latest, signed)
       if (order === 0 || (order > 0 && isLast)) return signed.seq
       if (order < 0 && refusal === undefined)
-        throw new HalleyError('STEPPED_BACK', 'the node has accepted the entry, but does not show it')
+        throw new HalleyError(
+          'STEPPED_BACK',
+          'the node has accepted the entry, but does not show it'
+        )
       if (isLast) throw refusal
       floor = highestFloor(rules, user.id)
     }
@@ -351,7 +383,11 @@ export class OwnedKeys {
     return this.#accept(key, verified, seen, options)
   }
 
-  async *#watchOne(key: string, source: EntrySource, signal: AbortSignal | undefined): AsyncIterable<Shown> {
+  async *#watchOne(
+    key: string,
+    source: EntrySource,
+    signal: AbortSignal | undefined
+  ): AsyncIterable<Shown> {
     for await (const { value = [], error } of source.watch(key, { signal }))
       yield error ?? (await this.#verify(key, value).catch((thrown: Error) => thrown))
   }
@@ -365,16 +401,24 @@ export class OwnedKeys {
 
   // Checks an answer against what the client has seen before (memory.ts). A missing entry of a member fails the get, but one of a guest does not:
   // anybody can be a guest, also a gateway that shows an entry which no home has.
-  async #accept(key: string, verified: Verified, seen: Seen, options: OwnedGetOptions): Promise<Accepted> {
+  async #accept(
+    key: string,
+    verified: Verified,
+    seen: Seen,
+    options: OwnedGetOptions
+  ): Promise<Accepted> {
     const gaps = missingIn(key, verified.entries, seen)
-    if (gaps.length > 0 && !options.everyHome) return this.#read(key, { ...options, everyHome: true })
+    if (gaps.length > 0 && !options.everyHome)
+      return this.#read(key, { ...options, everyHome: true })
     if (gaps.some(({ standing }) => standing === 'member')) throw steppedBack()
     this.#history.add(key, verified.entries)
     const outdated = new Set(gaps.map(({ slot }) => slot))
     return {
       ...verified,
       stored: verified.entries,
-      entries: verified.entries.filter((entry) => outdated.size === 0 || !outdated.has(slotOf(entry))),
+      entries: verified.entries.filter(
+        (entry) => outdated.size === 0 || !outdated.has(slotOf(entry))
+      ),
       missing: gaps.map(({ author, name, seq }) => ({ author, name, seq }))
     }
   }
@@ -395,7 +439,9 @@ export class OwnedKeys {
         throw forgery(`the node has sent an entry of ${entry.author}, who may not write it`)
       if (!areValid[at] && standing === 'member')
         throw forgery(`the node has sent an entry that ${entry.author} has not signed`)
-      return areValid[at] && (standing === 'member' || !(isOversized(entry) || isWeakKey(entry.author)))
+      return (
+        areValid[at] && (standing === 'member' || !(isOversized(entry) || isWeakKey(entry.author)))
+      )
     })
     return { entries, rules, forged: all.length - entries.length }
   }
@@ -475,7 +521,9 @@ async function resultOf<T, E>(
   )
   const named = opened.filter((entry) => entry !== undefined)
   let latest: OwnedEntry<T> | undefined
-  for (const entry of entries.filter(({ name, kind }) => name === '' && kind !== 'rules').reverse()) {
+  for (const entry of entries
+    .filter(({ name, kind }) => name === '' && kind !== 'rules')
+    .reverse()) {
     if (entry.kind !== 'deleted') latest = await open<T>(entry)
     if (entry.kind === 'deleted' || latest !== undefined) break
   }
@@ -502,7 +550,10 @@ async function decode(
     if (cipher === undefined)
       throw new HalleyError('DECRYPTION_FAILED', `${what} is encrypted; pass its \`secret\``)
     json = await cipher.decrypt(key, entry).catch(() => {
-      throw new HalleyError('DECRYPTION_FAILED', `${entry.author} has encrypted ${what} with another secret`)
+      throw new HalleyError(
+        'DECRYPTION_FAILED',
+        `${entry.author} has encrypted ${what} with another secret`
+      )
     })
   }
   return fromJson(isGuest ? parseForeign(json) : JSON.parse(json))

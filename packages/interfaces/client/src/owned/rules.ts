@@ -95,7 +95,10 @@ export function nextRules(
   const users = [...new Set(wanted.banned)].sort((a, b) => rank(a) - rank(b))
   // Each set of rules has to ban all these writers and one more user, or the series would not end.
   const least = users.filter((user) => writers.has(user)).length + 1
-  for (let count = Math.min(users.length, Math.floor(ENTRY_BODY_BYTES / BAN_BYTES)); count >= least;) {
+  for (
+    let count = Math.min(users.length, Math.floor(ENTRY_BODY_BYTES / BAN_BYTES));
+    count >= least;
+  ) {
     const { history, ...rest } = withHistory(
       { ...signedRules(wanted), banned: users.slice(-count) },
       seq,
@@ -122,7 +125,11 @@ function excessOf(rules: SignedRules): number {
  * @param seq the sequence number of the new rules
  * @param entries the current entries of the key
  */
-function withHistory(rules: SignedRules, seq: number, entries: readonly SignedEntry[]): SignedRules {
+function withHistory(
+  rules: SignedRules,
+  seq: number,
+  entries: readonly SignedEntry[]
+): SignedRules {
   const { history = {}, ...before } = rulesOf(entries)
   const datedAhead = entries.filter((entry) => entry.seq > seq && entry.seq <= seq + AHEAD_MS)
   const floorOf = (user?: string, earlier = 0): number => {
@@ -139,7 +146,8 @@ function withHistory(rules: SignedRules, seq: number, entries: readonly SignedEn
   for (const user of [...ahead, ...without(before.banned, rules.banned)])
     banned[user] = floorOf(user, banned[user])
   const closes = before.validator !== undefined && rules.validator === undefined
-  const reopens = before.validator === undefined && rules.validator !== undefined && 'guests' in history
+  const reopens =
+    before.validator === undefined && rules.validator !== undefined && 'guests' in history
   return {
     ...rules,
     history: {

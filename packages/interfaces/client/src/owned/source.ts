@@ -33,18 +33,31 @@ export interface EntrySource {
   }>
 }
 
-export function gatewaySource(connection: Transport, timeoutMs: number, closed: AbortSignal): EntrySource {
+export function gatewaySource(
+  connection: Transport,
+  timeoutMs: number,
+  closed: AbortSignal
+): EntrySource {
   // Entries carry their own signatures, so the requests have no user.
   const caller = new Caller({ connection, user: undefined, cluster: undefined, closed, timeoutMs })
   const pathOf = (key: string): string => `/v1/owned/${encodeURIComponent(key)}`
   const ask = async (http: HttpRequest, { signal }: Abortable): Promise<unknown> => {
-    const reply = await connection.ask(http, { isRepeatable: true, isOwnId: true, timeoutMs, signal })
+    const reply = await connection.ask(http, {
+      isRepeatable: true,
+      isOwnId: true,
+      timeoutMs,
+      signal
+    })
     return checked(reply).body.entries
   }
   return {
     read: (key, options) =>
-      ask({ method: 'GET', path: pathOf(key) + (options.everyHome ? '?everyHome=true' : '') }, options),
-    write: (key, entries, options) => ask({ method: 'PUT', path: pathOf(key), body: { entries } }, options),
+      ask(
+        { method: 'GET', path: pathOf(key) + (options.everyHome ? '?everyHome=true' : '') },
+        options
+      ),
+    write: (key, entries, options) =>
+      ask({ method: 'PUT', path: pathOf(key), body: { entries } }, options),
     watch: (key, { signal }) =>
       caller.watch<{ readonly value?: unknown; readonly error?: HalleyError }>({
         request: () => ({ path: `${pathOf(key)}/watch`, signed: { op: 'get', key } }),

@@ -35,7 +35,10 @@ export function useWatch<Args extends unknown[], T>(
 export const useQuery = useWatch
 
 /** All parameters but the last, which is the cursor. Optional ones have to be given too, or the cursor would take their place. */
-type BeforeCursor<Args> = { [At in keyof Args]-?: [Args[At]] } extends [...infer Leading, [infer Cursor]]
+type BeforeCursor<Args> = { [At in keyof Args]-?: [Args[At]] } extends [
+  ...infer Leading,
+  [infer Cursor]
+]
   ? string | undefined extends Cursor
     ? Extract<{ [At in keyof Leading]: Leading[At] extends [infer Arg] ? Arg : never }, unknown[]>
     : NoCursor
@@ -43,7 +46,13 @@ type BeforeCursor<Args> = { [At in keyof Args]-?: [Args[At]] } extends [...infer
 
 type NoCursor = [error: 'the last parameter of the function has to be `after?: string`']
 
-const NO_PAGES = { items: [], isLoading: false, isLoadingMore: false, hasMore: false, loadMore() {} } as const
+const NO_PAGES = {
+  items: [],
+  isLoading: false,
+  isLoadingMore: false,
+  hasMore: false,
+  loadMore() {}
+} as const
 const LOADING_PAGES = { ...NO_PAGES, isLoading: true } as const
 
 /**
@@ -86,7 +95,8 @@ type Functions = Partial<Record<string, (...args: unknown[]) => unknown>>
 
 type RoomState<T> = Pick<RoomHandle<T>, 'status' | 'error' | 'id' | 'peers'>
 
-export type LiveRoom<T> = RoomState<T> & Pick<RoomHandle<T>, 'setPresence' | 'call' | 'emit' | 'rejoin'>
+export type LiveRoom<T> = RoomState<T> &
+  Pick<RoomHandle<T>, 'setPresence' | 'call' | 'emit' | 'rejoin'>
 
 const JOINING = { status: 'joining', error: undefined, id: undefined, peers: [] } as const
 const OUTSIDE = { ...JOINING, status: 'left' } as const
@@ -143,7 +153,12 @@ export function useRoom<T = AnyClass>(
             : undefined
       })
     const setPresence: RoomHandle<T>['setPresence'] = (presence) => room()?.setPresence(presence)
-    return { setPresence, rejoin: () => room()?.rejoin(), call: methods('call'), emit: methods('emit') }
+    return {
+      setPresence,
+      rejoin: () => room()?.rejoin(),
+      call: methods('call'),
+      emit: methods('emit')
+    }
   }, [subscription])
   return useMemo(() => ({ ...state, ...actions }), [state, actions])
 }
@@ -159,7 +174,10 @@ function joining<T>(join: () => RoomHandle<T>): Subscription<RoomState<T>, RoomH
   }
 }
 
-function watchOf<Args extends unknown[], T>(method: Watchable<Args, T>, args: Args): Subscription<Live<T>> {
+function watchOf<Args extends unknown[], T>(
+  method: Watchable<Args, T>,
+  args: Args
+): Subscription<Live<T>> {
   const origin: Origin | undefined = Reflect.get(method, ORIGIN)
   if (origin === undefined)
     throw new TypeError(

@@ -109,7 +109,12 @@ export class PagedList<Item extends Identified> {
   readonly #loadMore = (): void => {
     const last = this.#parts.at(-1)
     if (!last?.until || !last.hasNext) return
-    this.#replace(this.#parts.length, 0, { after: last.until, until: undefined, items: [], splits: 0 })
+    this.#replace(this.#parts.length, 0, {
+      after: last.until,
+      until: undefined,
+      items: [],
+      splits: 0
+    })
     this.#publish()
   }
 
@@ -120,7 +125,8 @@ export class PagedList<Item extends Identified> {
   // ── borders ──
 
   #replace(at: number, count: number, ...parts: Part<Item>[]): void {
-    const wasProvisional = this.#parts.slice(at, at + count).some((part) => part.isProvisional) || undefined
+    const wasProvisional =
+      this.#parts.slice(at, at + count).some((part) => part.isProvisional) || undefined
     const watched = parts.map((part) => {
       const { after, until } = part
       const cursor = until === undefined ? after || undefined : `${after}.${until}`
@@ -137,7 +143,12 @@ export class PagedList<Item extends Identified> {
         else if (cursor !== undefined && isRefusedCursor(one.error)) this.#beginAgain()
         this.#publish()
       })
-      const one: Watched<Item> = { ...part, isProvisional: wasProvisional, hasNext: until !== END, watch }
+      const one: Watched<Item> = {
+        ...part,
+        isProvisional: wasProvisional,
+        hasNext: until !== END,
+        watch
+      }
       return one
     })
     for (const { watch } of this.#parts.splice(at, count, ...watched)) watch.stop()
@@ -147,14 +158,20 @@ export class PagedList<Item extends Identified> {
     const { after, until, splits, items: before } = part
     const { items } = page
     const at = this.#parts.indexOf(part)
-    if (until === undefined) return this.#replace(at, 1, { after, until: page.next || END, items, splits })
+    if (until === undefined)
+      return this.#replace(at, 1, { after, until: page.next || END, items, splits })
     this.#restartMs = 0
 
     const cut = cutOf(page, after, until)
     if (cut !== undefined) {
       const ids = new Set(items.map(({ id }) => id))
       const first = { after, until: cut, items, splits: 0 }
-      const rest = { after: cut, until, items: before.filter(({ id }) => !ids.has(id)), splits: splits + 1 }
+      const rest = {
+        after: cut,
+        until,
+        items: before.filter(({ id }) => !ids.has(id)),
+        splits: splits + 1
+      }
       // Items that would only extend the end of the list are left for `loadMore`.
       const endsHere = splits >= MAX_SPLITS || (until === END && rest.items.length === 0)
       return endsHere ? this.#replace(at, Infinity, first) : this.#replace(at, 1, first, rest)
@@ -166,7 +183,11 @@ export class PagedList<Item extends Identified> {
     const from = Math.max(0, at - 1)
     const [first, second] = this.#parts.slice(from)
     if (first === undefined || second?.until === undefined) return
-    const joined = { after: first.after, until: second.until, items: [...first.items, ...second.items] }
+    const joined = {
+      after: first.after,
+      until: second.until,
+      items: [...first.items, ...second.items]
+    }
     this.#replace(from, 2, { ...joined, splits: 0, isJoined: true })
   }
 
@@ -231,7 +252,10 @@ export class PagedList<Item extends Identified> {
     this.#isConfirming = false
   }
 
-  async #read({ after, until }: Pick<Part<Item>, 'after' | 'until'>, splits = 0): Promise<readonly Item[]> {
+  async #read(
+    { after, until }: Pick<Part<Item>, 'after' | 'until'>,
+    splits = 0
+  ): Promise<readonly Item[]> {
     if (this.#parts.length === 0 || until === undefined || splits > MAX_SPLITS) return []
     const page = await this.#fresh(`${after}.${until}`)
     const cut = cutOf(page, after, until)

@@ -38,7 +38,8 @@ function open<State>({ client, key, seat, start }: Subscription<State>): Running
   const known = all.get(key)
   if (known !== undefined) return known
   if (seat !== undefined)
-    for (const other of all.values()) if (other.seat === seat && other.listeners.size === 0) other.stop()
+    for (const other of all.values())
+      if (other.seat === seat && other.listeners.size === 0) other.stop()
   const shown: Pick<Running, 'state' | 'listeners'> = { listeners: new Set() }
   const started = start((state) => {
     shown.state = state
@@ -69,7 +70,10 @@ export function handleOf<State, Handle>(subscription: Subscription<State, Handle
 }
 
 /** @param initial the state on a server, during hydration, and until the first one arrives. It has to be the same object each time */
-export function useShared<State>(subscription: Subscription<State> | undefined, initial: State): State {
+export function useShared<State>(
+  subscription: Subscription<State> | undefined,
+  initial: State
+): State {
   const { client, key } = subscription ?? {}
   // biome-ignore lint/correctness/useExhaustiveDependencies: subscriptions with the same client and key are interchangeable
   const subscribe = useCallback(
@@ -84,6 +88,7 @@ export function useShared<State>(subscription: Subscription<State> | undefined, 
     },
     [client, key]
   )
-  const current = () => (client && (running.get(client)?.get(key as string)?.state as State)) ?? initial
+  const current = () =>
+    (client && (running.get(client)?.get(key as string)?.state as State)) ?? initial
   return useSyncExternalStore(subscribe, current, () => initial)
 }

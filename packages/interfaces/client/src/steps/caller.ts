@@ -67,7 +67,10 @@ export function steps<Functions = Record<string, (...args: unknown[]) => unknown
 async function callStep(server: Server, name: string, args: readonly unknown[]): Promise<unknown> {
   const engine: Engine | undefined = Reflect.get(globalThis, Symbol.for('halley.run'))
   if (engine === undefined)
-    throw new StepError('IMPURE', `only a workflow can call the step ${name}; a method can start a workflow`)
+    throw new StepError(
+      'IMPURE',
+      `only a workflow can call the step ${name}; a method can start a workflow`
+    )
   const call = {
     name,
     key: crypto.randomUUID(),
@@ -85,7 +88,9 @@ async function attemptUntilDone(server: Server, call: StepCall): Promise<unknown
     if (answer.outcome === 'returned') return unpack(answer)
     const { outcome, code, message } = answer
     if (outcome !== 'threw' || attempt === server.attempts)
-      throw Object.assign(new (outcome === 'refused' ? Refusal : StepError)(code, message), { stack })
+      throw Object.assign(new (outcome === 'refused' ? Refusal : StepError)(code, message), {
+        stack
+      })
     // Jitter keeps runs that have failed together from retrying together.
     const pauseMs =
       Math.min(BACKOFF.firstMs * 2 ** (attempt - 1), BACKOFF.longestMs) * (1 + Math.random() / 5)
@@ -93,7 +98,11 @@ async function attemptUntilDone(server: Server, call: StepCall): Promise<unknown
   }
 }
 
-async function attemptStep({ url, timeoutMs }: Server, call: StepCall, attempt: number): Promise<StepAnswer> {
+async function attemptStep(
+  { url, timeoutMs }: Server,
+  call: StepCall,
+  attempt: number
+): Promise<StepAnswer> {
   const failure = (code: string, cause: string, isTemporary: boolean): StepFailure => ({
     outcome: isTemporary ? 'threw' : 'rejected',
     code,
@@ -111,10 +120,17 @@ async function attemptStep({ url, timeoutMs }: Server, call: StepCall, attempt: 
     const { status } = response
     const text = await response.text()
     const cause = `the response is not from serveSteps(): ${status} ${text.slice(0, 200).toWellFormed()}`
-    return answerIn(text) ?? failure('STEP_FAILED', cause, status >= 500 || status === 408 || status === 429)
+    return (
+      answerIn(text) ??
+      failure('STEP_FAILED', cause, status >= 500 || status === 408 || status === 429)
+    )
   } catch (error) {
     if (controller.signal.aborted)
-      return failure('TIMEOUT', `no response within ${timeoutMs} ms; the server is slow or unreachable`, true)
+      return failure(
+        'TIMEOUT',
+        `no response within ${timeoutMs} ms; the server is slow or unreachable`,
+        true
+      )
     const { code, message } = error as { code?: string; message: string }
     if (code === undefined || code === 'RUN_CANCELLED') throw error
     return failure(code, message, TEMPORARY.includes(code))
@@ -127,7 +143,9 @@ async function attemptStep({ url, timeoutMs }: Server, call: StepCall, attempt: 
 function answerIn(text: string): StepAnswer | undefined {
   try {
     const answer = JSON.parse(text)
-    return ['returned', 'refused', 'rejected', 'threw'].includes(answer.outcome) ? answer : undefined
+    return ['returned', 'refused', 'rejected', 'threw'].includes(answer.outcome)
+      ? answer
+      : undefined
   } catch {
     return undefined
   }

@@ -15,7 +15,8 @@ export const STEP_ERRORS = {
   },
   STEP_UNVERIFIED: {
     means: 'the server of steps has refused a request whose signature is missing, wrong or too old',
-    advice: 'Give the destination and `serveSteps` the same `secret`, and set the clocks of both machines.'
+    advice:
+      'Give the destination and `serveSteps` the same `secret`, and set the clocks of both machines.'
   }
 } as const
 

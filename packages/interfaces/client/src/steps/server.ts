@@ -44,7 +44,8 @@ const keys = new AsyncLocalStorage<string>()
 /** The key of the step that is running: a UUID that is the same in all its attempts. Store it with the step's changes. */
 export function stepKey(): string {
   const key = keys.getStore()
-  if (key === undefined) throw new TypeError('stepKey() is only available while serveSteps() runs a function')
+  if (key === undefined)
+    throw new TypeError('stepKey() is only available while serveSteps() runs a function')
   return key
 }
 
@@ -84,7 +85,9 @@ export function serveSteps(functions: object, options: ServeStepsOptions): StepS
     // A body that is too large still gets its answer.
     const body = request.iterator({ destroyOnReturn: false })
     const { status, text } = await serve((name) => request.headers[name]?.toString(), body)
-    response.writeHead(status, request.complete ? HEADERS : { ...HEADERS, connection: 'close' }).end(text)
+    response
+      .writeHead(status, request.complete ? HEADERS : { ...HEADERS, connection: 'close' })
+      .end(text)
   }
   const fetch = async (request: Request): Promise<Response> => {
     const { status, text } = await serve((name) => request.headers.get(name), request.body ?? [])
@@ -118,7 +121,8 @@ async function readBody(body: Body): Promise<Buffer> {
 }
 
 function verify(secrets: readonly Buffer[], header: Header, body: Buffer): void {
-  const unverified = (why: string) => new Rejection(401, 'STEP_UNVERIFIED', `the server of steps ${why}`)
+  const unverified = (why: string) =>
+    new Rejection(401, 'STEP_UNVERIFIED', `the server of steps ${why}`)
   const [id, timestamp, signatures] = ['id', 'timestamp', 'signature'].map((name) =>
     header(`webhook-${name}`)
   )
@@ -128,11 +132,15 @@ function verify(secrets: readonly Buffer[], header: Header, body: Buffer): void 
     throw unverified('got a request without a body; let no middleware read it before serveSteps()')
   const given = signatures.split(' ').map((signature) => Buffer.from(signature))
   const isSigned = secrets.some((key) => {
-    const digest = createHmac('sha256', key).update(`${id}.${timestamp}.`).update(body).digest('base64')
+    const digest = createHmac('sha256', key)
+      .update(`${id}.${timestamp}.`)
+      .update(body)
+      .digest('base64')
     const expected = Buffer.from(`v1,${digest}`)
     return given.some((one) => one.length === expected.length && timingSafeEqual(one, expected))
   })
-  if (!isSigned) throw unverified('got a wrong signature; its secret is not that of the destination')
+  if (!isSigned)
+    throw unverified('got a wrong signature; its secret is not that of the destination')
   const seconds = Math.abs(Math.floor(wallMs() / 1_000) - Number(timestamp))
   if (Number.isNaN(seconds) || seconds > TOLERANCE_SECONDS)
     throw unverified(
@@ -154,7 +162,10 @@ function callIn(body: Buffer): Omit<StepCall, 'args'> & { readonly args: unknown
   throw invalid('it lacks a name, a key or arguments')
 }
 
-async function run(functions: object, { name, key, args }: ReturnType<typeof callIn>): Promise<Reply> {
+async function run(
+  functions: object,
+  { name, key, args }: ReturnType<typeof callIn>
+): Promise<Reply> {
   const step: unknown = Object.hasOwn(functions, name) ? Reflect.get(functions, name) : undefined
   if (typeof step !== 'function')
     throw new Rejection(404, 'STEP_UNKNOWN', `the server of steps has no function ${name}`)
@@ -163,7 +174,10 @@ async function run(functions: object, { name, key, args }: ReturnType<typeof cal
     new Rejection(500, code, `the step ${name} has run, but its result cannot be sent: ${why}`)
   let text: string
   try {
-    text = JSON.stringify({ outcome: 'returned', ...pack(result, 'the result') } satisfies StepAnswer)
+    text = JSON.stringify({
+      outcome: 'returned',
+      ...pack(result, 'the result')
+    } satisfies StepAnswer)
   } catch (error) {
     const { code = 'VALUE_INVALID', message } = error as { code?: string; message: string }
     throw unsendable(code, message)
@@ -182,7 +196,8 @@ function failureOf(error: unknown): { readonly status: number; readonly answer: 
       .slice(0, MESSAGE_CHARACTERS)
       .toWellFormed()
   }
-  if (error instanceof Rejection) return { status: error.status, answer: { outcome: 'rejected', ...told } }
+  if (error instanceof Rejection)
+    return { status: error.status, answer: { outcome: 'rejected', ...told } }
   // A `Refusal` is recognised by its name, because importing the class would load the compiler of objects.
   const isRefusal = name === 'Refusal' && /^[A-Z][A-Z0-9_]{0,63}$/.test(told.code)
   return isRefusal

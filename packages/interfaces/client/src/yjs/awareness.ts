@@ -35,7 +35,9 @@ export class RemoteStates {
       if (isPresence(presence) && presence.clock >= (latest.get(presence.client)?.clock ?? 0))
         latest.set(presence.client, presence)
     latest.delete(awareness.clientID)
-    const changed = [...latest.values()].filter(({ client, clock }) => this.#clocks.get(client) !== clock)
+    const changed = [...latest.values()].filter(
+      ({ client, clock }) => this.#clocks.get(client) !== clock
+    )
     const gone = [...this.#clocks.keys()].filter((client) => !latest.has(client))
     this.#clocks = new Map([...latest].map(([client, { clock }]) => [client, clock]))
     removeAwarenessStates(awareness, gone, this.#origin)
@@ -47,7 +49,9 @@ export class RemoteStates {
 
 function updateOf(presences: readonly AwarenessPresence[]): Uint8Array {
   // The clock is raised by one, because that of a new awareness is 0, and Yjs ignores a state with that clock.
-  const meta = new Map(presences.map(({ client, clock }) => [client, { clock: clock + 1, lastUpdated: 0 }]))
+  const meta = new Map(
+    presences.map(({ client, clock }) => [client, { clock: clock + 1, lastUpdated: 0 }])
+  )
   const states = new Map(presences.map(({ client, state }) => [client, state as object]))
   return encodeAwarenessUpdate({ meta } as Awareness, [...states.keys()], states)
 }

@@ -78,7 +78,10 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
     const page = log.page(after)
     const hasRights = this.canWrite !== YDocument.prototype.canWrite
     if (!page.isLast || !hasRights) return page
-    return whenSettled(this.#mayWrite(connection), (canWrite) => ({ ...page, canWrite: canWrite === true }))
+    return whenSettled(this.#mayWrite(connection), (canWrite) => ({
+      ...page,
+      canWrite: canWrite === true
+    }))
   }
 
   /** Null if its entry has been compacted. */

@@ -116,13 +116,21 @@ export class Log {
   /** Keeps a part until `finish`. The parts arrive in order. @throws Refusal UPDATE_INVALID, UPDATE_TOO_LARGE, UPLOAD_UNKNOWN */
   upload(id: string, index: number, part: Uint8Array): void {
     if (!/^[0-9a-f]{32}$/.test(id) || part.length === 0 || part.length > PART_BYTES)
-      throw new Refusal('UPDATE_INVALID', `an upload has 32 hex digits, and parts of ${PART_BYTES} bytes`)
+      throw new Refusal(
+        'UPDATE_INVALID',
+        `an upload has 32 hex digits, and parts of ${PART_BYTES} bytes`
+      )
     if (index >= UPLOAD_PARTS) throw tooLarge(UPLOAD_PARTS * PART_BYTES)
     const { count, bytes } = uploads().get(id) ?? { count: 0, bytes: 0 }
     // Every reader knows the ids of finished uploads, whose parts must not change.
-    if (index !== count || bytes !== count * PART_BYTES || partsOf(id).get(`${index}`) !== undefined)
+    if (
+      index !== count ||
+      bytes !== count * PART_BYTES ||
+      partsOf(id).get(`${index}`) !== undefined
+    )
       throw unknownUpload()
-    if (uploads().list({ limit: 1 }).length === 0) comet.setTimer(UPLOADS_TIMER, { after: UPLOAD_MS })
+    if (uploads().list({ limit: 1 }).length === 0)
+      comet.setTimer(UPLOADS_TIMER, { after: UPLOAD_MS })
     partsOf(id).put(`${index}`, part)
     uploads().put(id, { id, count: count + 1, bytes: bytes + part.length })
   }
@@ -170,9 +178,13 @@ export class Log {
   /** @throws Refusal DOCUMENT_TOO_LARGE */
   document(): Y.Doc {
     if (this.#state.bytes > EVENT_BYTES)
-      throw new Refusal('DOCUMENT_TOO_LARGE', `a method can load a document of ${EVENT_BYTES} bytes at most`)
+      throw new Refusal(
+        'DOCUMENT_TOO_LARGE',
+        `a method can load a document of ${EVENT_BYTES} bytes at most`
+      )
     const all: Row[] = []
-    while ((all.at(-1)?.key ?? '') !== this.#state.head) all.push(...this.#list(all.at(-1)?.key ?? '', 1_000))
+    while ((all.at(-1)?.key ?? '') !== this.#state.head)
+      all.push(...this.#list(all.at(-1)?.key ?? '', 1_000))
     return documentOf(all.map(({ value }) => load(value)))
   }
 
@@ -341,7 +353,10 @@ export class Log {
       state.compacted = (run.at(-1) as Row).key
       state.fresh -= run.length
       rows += run.reduce((sum, { value }) => sum + rowsOf(value), 0)
-      bytes += listed.reduce((sum, { value }) => sum + Math.min(bytesOf(value), INLINE_BYTES), PART_BYTES)
+      bytes += listed.reduce(
+        (sum, { value }) => sum + Math.min(bytesOf(value), INLINE_BYTES),
+        PART_BYTES
+      )
     }
   }
 
@@ -395,5 +410,8 @@ function tooLarge(allowed: number): Refusal {
 }
 
 function unknownUpload(): Refusal {
-  return new Refusal('UPLOAD_UNKNOWN', 'the upload has expired, or lacks an earlier part; begin a new one')
+  return new Refusal(
+    'UPLOAD_UNKNOWN',
+    'the upload has expired, or lacks an earlier part; begin a new one'
+  )
 }

@@ -47,16 +47,29 @@ interface History {
  * @param isShort whether all providers recognize a copy whose client id has 32 bits
  * @returns whether it has copied any
  */
-export function copyValues(doc: Y.Doc, shortened: ReadonlySet<string>, now: number, isShort = true): boolean {
+export function copyValues(
+  doc: Y.Doc,
+  shortened: ReadonlySet<string>,
+  now: number,
+  isShort = true
+): boolean {
   const histories = historiesOf(doc)
-  const copied = new Set([...longOnes(histories), ...histories.filter(({ name }) => shortened.has(name))])
+  const copied = new Set([
+    ...longOnes(histories),
+    ...histories.filter(({ name }) => shortened.has(name))
+  ])
   if (copied.size === 0) return false
-  const free = [...doc.store.clients.keys()].reduce((most, id) => Math.max(most, id + 1), FIRST_COPIER)
+  const free = [...doc.store.clients.keys()].reduce(
+    (most, id) => Math.max(most, id + 1),
+    FIRST_COPIER
+  )
   // Each snapshot uses up a small share of the short ids that are left.
   const choices = isShort ? Math.floor((SHORT_IDS - free) / 256) : 0
   const bridger = choices >= 256 ? free + (now % choices) : Math.max(free, SHORT_IDS + now)
   const copier = bridger + 1
-  const bridges = [...copied].map(({ current }, clock) => rootLike(current, Y.createID(bridger, clock), true))
+  const bridges = [...copied].map(({ current }, clock) =>
+    rootLike(current, Y.createID(bridger, clock), true)
+  )
   const replacements = new Map<Struct, Struct[]>()
   const copies = [...copied].map(({ current, items }, clock) => {
     for (const item of items) replacements.set(item, [new Y.GC(item.id, item.length)])
@@ -141,13 +154,17 @@ function displacedBy(doc: Y.Doc, update: Uint8Array): Displaced[] {
   )
   const placeOf = ({ parent, parentSub }: Y.Item) => JSON.stringify([parent, parentSub])
   const places = new Map(roots.map((root) => [`${root.id.client} ${root.id.clock}`, placeOf(root)]))
-  const hasBridge = (root: Y.Item) => places.get(`${root.id.client - 1} ${root.id.clock}`) === placeOf(root)
-  const fresh = roots.filter((root) => root.id.client > FIRST_COPIER && hasBridge(root) && !has(doc, root.id))
+  const hasBridge = (root: Y.Item) =>
+    places.get(`${root.id.client - 1} ${root.id.clock}`) === placeOf(root)
+  const fresh = roots.filter(
+    (root) => root.id.client > FIRST_COPIER && hasBridge(root) && !has(doc, root.id)
+  )
   const copies = new Map(fresh.reverse().map((copy) => [placeOf(copy), copy.id]))
   return roots.flatMap((root) => {
     const copy = copies.get(placeOf(root))
     // A page that lacks the copied item is behind. Its own edits are concurrent with that item, so they may lose.
-    const copied = copy !== undefined && has(doc, root.id) ? Y.getItem(doc.store, root.id) : undefined
+    const copied =
+      copy !== undefined && has(doc, root.id) ? Y.getItem(doc.store, root.id) : undefined
     if (copy === undefined || !(copied instanceof Y.Item)) return []
     const item = currentOf(copied)
     if (item.deleted) return { item, copy, edit: 'deleted' as const }
@@ -197,12 +214,16 @@ function markOf({ lastId }: Y.Item): string {
  * the garbage of their transaction. They may be mere history, so only those count that `isMissing` confirms.
  * @param before the state vector before they came
  */
-export function displacedIn({ store, share }: Y.Doc, before: ReadonlyMap<number, number>): Displaced[] {
+export function displacedIn(
+  { store, share }: Y.Doc,
+  before: ReadonlyMap<number, number>
+): Displaced[] {
   const copies = [...store.clients].flatMap(([client, structs]) =>
     client > FIRST_COPIER && store.clients.has(client - 1) ? structs : []
   )
   return copies.flatMap((copy): Displaced | [] => {
-    const bridge = copy instanceof Y.Item && !copy.deleted && copy.parentSub !== null ? copy.left : null
+    const bridge =
+      copy instanceof Y.Item && !copy.deleted && copy.parentSub !== null ? copy.left : null
     const item = bridge?.id.client === copy.id.client - 1 ? bridge.left : null
     if (item === null) return []
     const mark = share.get(MARKS)?._map.get(markOf(item))
@@ -210,7 +231,11 @@ export function displacedIn({ store, share }: Y.Doc, before: ReadonlyMap<number,
     if (clock < (before.get(client) ?? 0)) return []
     if (mark !== undefined) return { item, copy: copy.id, edit: 'deleted' }
     const hasValue = isPlain(item) && !(item.content instanceof Y.ContentDeleted)
-    return { item, copy: copy.id, edit: hasValue ? { value: item.content.getContent().at(-1) } : 'lost' }
+    return {
+      item,
+      copy: copy.id,
+      edit: hasValue ? { value: item.content.getContent().at(-1) } : 'lost'
+    }
   })
 }
 
@@ -220,7 +245,9 @@ export function isMissing(stored: Y.Doc, { item, copy, edit }: Displaced): boole
   if (!has(stored, item.lastId)) return true
   // History has become garbage, and the item that was copied has become a root. Any other item has arrived after the copy.
   const known = Y.getItem(stored.store, item.lastId)
-  return known instanceof Y.Item && (edit === 'deleted' || (edit !== 'lost' && known.origin !== null))
+  return (
+    known instanceof Y.Item && (edit === 'deleted' || (edit !== 'lost' && known.origin !== null))
+  )
 }
 
 /** Makes a displaced edit again, unless somebody has written the key since the copy. To be called in a local transaction, after the update. */
@@ -247,7 +274,8 @@ function historiesOf(doc: Y.Doc): History[] {
   const histories: History[] = []
   for (const structs of doc.store.clients.values())
     for (const current of structs) {
-      if (!(current instanceof Y.Item) || current.parentSub === null || current.right !== null) continue
+      if (!(current instanceof Y.Item) || current.parentSub === null || current.right !== null)
+        continue
       const items: Y.Item[] = []
       for (let item: Y.Item | null = current; item !== null; item = item.left) items.push(item)
       const map = current.parent as Y.Map<unknown>
@@ -258,7 +286,9 @@ function historiesOf(doc: Y.Doc): History[] {
 }
 
 function longOnes(histories: readonly History[]): History[] {
-  const long = histories.filter(({ items, current }) => items.length >= LONG.items && isPlain(current))
+  const long = histories.filter(
+    ({ items, current }) => items.length >= LONG.items && isPlain(current)
+  )
   return long.reduce((sum, { items }) => sum + items.length, 0) >= LONG.total ? long : []
 }
 

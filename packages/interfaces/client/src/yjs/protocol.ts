@@ -75,7 +75,10 @@ export function joined(parts: readonly Uint8Array[]): Uint8Array {
   return update
 }
 
-export async function inWindows<T>(count: number, call: (index: number) => Promise<T>): Promise<T[]> {
+export async function inWindows<T>(
+  count: number,
+  call: (index: number) => Promise<T>
+): Promise<T[]> {
   const results: T[] = []
   for (let from = 0; from < count; from += WINDOW) {
     const length = Math.min(WINDOW, count - from)

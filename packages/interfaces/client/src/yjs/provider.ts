@@ -24,7 +24,16 @@ import {
   markDeletions,
   reinstate
 } from './overwritten.ts'
-import { type Appended, END, type Entry, inWindows, joined, NOTHING, type Page, START } from './protocol.ts'
+import {
+  type Appended,
+  END,
+  type Entry,
+  inWindows,
+  joined,
+  NOTHING,
+  type Page,
+  START
+} from './protocol.ts'
 import { Unsent } from './unsent.ts'
 
 export interface ProviderOptions {
@@ -116,7 +125,11 @@ export class HalleyProvider {
     doc: Y.Doc,
     options: ProviderOptions = {}
   ) {
-    const fault = unknownOption('HalleyProvider', options, { args: true, awareness: true, connect: true })
+    const fault = unknownOption('HalleyProvider', options, {
+      args: true,
+      awareness: true,
+      connect: true
+    })
     if (fault !== undefined) throw new TypeError(fault)
     this.doc = doc
     this.awareness = options.awareness ?? new Awareness(doc)
@@ -236,7 +249,8 @@ export class HalleyProvider {
     if (origin === this) return
     this.#unsent.add(update, deleteSet.clients.size > 0)
     this.#setSaved(false)
-    if (this.#refusal !== undefined && (this.#unsent.shrink() || this.#unsent.isSmall)) this.#retry()
+    if (this.#refusal !== undefined && (this.#unsent.shrink() || this.#unsent.isSmall))
+      this.#retry()
     this.#run('push')
   }
 
@@ -299,7 +313,9 @@ export class HalleyProvider {
 
   #hasWork(loop: Loop): boolean {
     if (this.#room?.status !== 'joined') return false
-    return loop === 'pull' ? this.#isBehind || this.#inbox.length > 0 : this.#maySend && !this.#unsent.isEmpty
+    return loop === 'pull'
+      ? this.#isBehind || this.#inbox.length > 0
+      : this.#maySend && !this.#unsent.isEmpty
   }
 
   async #run(loop: Loop): Promise<void> {
@@ -320,7 +336,9 @@ export class HalleyProvider {
         // The user may have deleted the cause while it was being sent.
         if (isRefusedEdit && this.#unsent.shrink()) continue
         // The pause begins first, because a listener may end it by undoing the edit.
-        const paused = isRefusedEdit ? this.#hold(error, failures++) : pause(Math.min(failures++, 5))
+        const paused = isRefusedEdit
+          ? this.#hold(error, failures++)
+          : pause(Math.min(failures++, 5))
         if (!isTransient(error) && error.code !== reported) {
           reported = error.code
           this.#emit('error', error)
@@ -380,7 +398,11 @@ export class HalleyProvider {
       // A large update is broadcast as the id of its parts, which this page need not fetch if it has uploaded them. Undefined means a gap.
       const isOwn = 'id' in appended.update && appended.update.id === this.#unsent.lastUpload
       const update =
-        appended.previous !== position ? undefined : isOwn ? NOTHING : await updateOf(room, appended)
+        appended.previous !== position
+          ? undefined
+          : isOwn
+            ? NOTHING
+            : await updateOf(room, appended)
       this.#isBehind ||= update === undefined
       if (update === undefined) break
       updates.push(update)
@@ -513,7 +535,9 @@ export class HalleyProvider {
 
 /** Whether the failure is a matter of seconds, and not worth a report. The next attempt joins again, or begins the upload again. */
 function isTransient(error: Failed): boolean {
-  return recoveryOf(error) === 'now' || error.code === 'NOT_JOINED' || error.code === 'UPLOAD_UNKNOWN'
+  return (
+    recoveryOf(error) === 'now' || error.code === 'NOT_JOINED' || error.code === 'UPLOAD_UNKNOWN'
+  )
 }
 
 /** Retries one read of a long catch-up. If the catch-up began again after each timeout, a long document would never arrive from a busy cluster. */

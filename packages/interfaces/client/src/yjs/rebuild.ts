@@ -77,7 +77,15 @@ const SPENT = Symbol('spent')
 export function emptyRebuild(spared: string[] = []): RebuildState {
   const start = () => ({ after: '', cursor: null })
   const notes = encodeNotes({ origins: [], shortened: [] })
-  return { scanned: start(), folded: start(), draft: NOTHING, structs: 0, deletions: NOTHING, notes, spared }
+  return {
+    scanned: start(),
+    folded: start(),
+    draft: NOTHING,
+    structs: 0,
+    deletions: NOTHING,
+    notes,
+    spared
+  }
 }
 
 export function dropRebuild({ draft, deletions, notes }: RebuildState): void {
@@ -119,7 +127,10 @@ export class Rebuild {
     if (doc !== undefined) this.#keepDraft(doc)
     if (state.structs > EVENT_STRUCTS) return 'too large'
     this.#keep('deletions', this.#deletions)
-    this.#keep('notes', encodeNotes({ origins: this.#origins.toJSON(), shortened: [...this.#shortened] }))
+    this.#keep(
+      'notes',
+      encodeNotes({ origins: this.#origins.toJSON(), shortened: [...this.#shortened] })
+    )
     return 'unfinished'
   }
 
@@ -263,7 +274,8 @@ class Origins {
       let [next, count] = [0, 0]
       for (const struct of doc.store.clients.get(client) ?? []) {
         const { clock } = struct.id
-        while ((clocks[next] as number) <= clock) count += changes.get(clocks[next++] as number) as number
+        while ((clocks[next] as number) <= clock)
+          count += changes.get(clocks[next++] as number) as number
         if (count > 0 || (clocks[next] as number) < clock + struct.length) named.add(struct)
       }
     }

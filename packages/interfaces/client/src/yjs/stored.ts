@@ -24,7 +24,8 @@ export const EVENT_STRUCTS = 25_000
 export const INLINE_BYTES = 2_000
 
 export const entries = () => comet.rows.within<Stored>('yjs/log/')
-export const uploads = () => comet.rows.within<StoredParts & { readonly isIdle?: true }>('yjs/upload/')
+export const uploads = () =>
+  comet.rows.within<StoredParts & { readonly isIdle?: true }>('yjs/upload/')
 export const partsOf = (id: string) => comet.rows.within<Uint8Array>(`yjs/part/${id}/`)
 
 export function entriesAfter(after: string, limit: number) {
@@ -41,7 +42,9 @@ export function store(bytes: Uint8Array): Stored {
 export function load(stored: Stored): Uint8Array {
   if (stored instanceof Uint8Array) return stored
   const parts = partsOf(stored.id)
-  return joined(Array.from({ length: stored.count }, (_, index) => parts.get(`${index}`) as Uint8Array))
+  return joined(
+    Array.from({ length: stored.count }, (_, index) => parts.get(`${index}`) as Uint8Array)
+  )
 }
 
 export function dropParts(stored: Stored): void {
@@ -91,7 +94,8 @@ function contentOf(roots: Y.Doc['share']): string {
     const entries: string[] = []
     for (const [key, item] of _map) if (!item.deleted) entries.push(`${key}:${ofItem(item)}`)
     let text = entries.sort().join('')
-    for (let item = _start; item !== null; item = item.right) if (!item.deleted) text += ofItem(item)
+    for (let item = _start; item !== null; item = item.right)
+      if (!item.deleted) text += ofItem(item)
     return text
   }
   const named = [...roots].map(([name, type]) => [name, ofType(type)])

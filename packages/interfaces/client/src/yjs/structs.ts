@@ -149,7 +149,16 @@ export class UpdateReader {
     cursor.at += size
     cursor.text = size < bytes ? { bytes: bytes - size, right } : null
     const prefix = [...head, ...uint(size)]
-    return { client, clock, length, origin: undefined, prefix, from, to: cursor.at, contentAt: from }
+    return {
+      client,
+      clock,
+      length,
+      origin: undefined,
+      prefix,
+      from,
+      to: cursor.at,
+      contentAt: from
+    }
   }
 
   #skipParent(flags: number): void {

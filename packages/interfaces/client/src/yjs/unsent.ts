@@ -104,7 +104,8 @@ export class Unsent {
   shrink(): boolean {
     const upload = this.#upload
     // Later edits may make an upload acceptable without making it smaller. Taking them in restarts it, so RETRY_RATE limits how often that is due.
-    const isDue = upload === undefined || (steadyMs() - upload.startMs) * RETRY_RATE > upload.update.length
+    const isDue =
+      upload === undefined || (steadyMs() - upload.startMs) * RETRY_RATE > upload.update.length
     const hasLaterEdits = upload !== undefined && this.#updates.length > 0
     if (this.isEmpty || !(this.#mayShrink || (hasLaterEdits && isDue))) return false
     this.#mayShrink = false

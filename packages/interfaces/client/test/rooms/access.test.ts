@@ -51,7 +51,9 @@ test('access follows reads', async (t) => {
 
   await t.test('from the deploy that adds them, and the others stay', async () => {
     await org.set!('ben', null)
-    await a.classes.deploy('hall', { code: await hall("(await comet.object('org', 'o').all())[user]") })
+    await a.classes.deploy('hall', {
+      code: await hall("(await comet.object('org', 'o').all())[user]")
+    })
     await network.until(isRefused, '1s')
     await assert.rejects(ben.call.count!(), { code: 'FORBIDDEN' })
   })
@@ -167,13 +169,16 @@ test('access follows code', async (t) => {
     })
   })
 
-  await t.test('of a class that is read, just after a check, and without a stored instance', async () => {
-    const strict = classCode(ORG.replace('return this.roles', 'return { ann: this.roles.ann }'))
-    await deploy('hall', hall(ROLE, 'other() {}'))
-    await network.advance(100)
-    await deploy('org', strict)
-    await outAndBack(() => a.classes.rollback('org'))
-  })
+  await t.test(
+    'of a class that is read, just after a check, and without a stored instance',
+    async () => {
+      const strict = classCode(ORG.replace('return this.roles', 'return { ann: this.roles.ann }'))
+      await deploy('hall', hall(ROLE, 'other() {}'))
+      await network.advance(100)
+      await deploy('org', strict)
+      await outAndBack(() => a.classes.rollback('org'))
+    }
+  )
 
   await t.test('but a rule for newcomers that reads nothing ends no connection', async () => {
     await deploy('game', hall("this.joins === 0 && 'player'"))
@@ -195,7 +200,9 @@ test('access follows code', async (t) => {
     t.after(provider.destroy)
     provider.on('error', ({ code }) => assert.equal(code, 'REFUSED'))
     await network.until(() => provider.canWrite === true, '1s')
-    const strict = notes(`canWrite() { return false } async onJoin({ user }) { return ${ROLE} === 'editor' }`)
+    const strict = notes(
+      `canWrite() { return false } async onJoin({ user }) { return ${ROLE} === 'editor' }`
+    )
     await deploy('notes', strict)
     await network.until(() => provider.status === 'connected' && provider.canWrite === false, '1s')
     await a.object('org', 'o').set!('ben', 'guest')
@@ -210,12 +217,15 @@ test('a connection ends while what it has read is out of reach, and returns afte
   await using network = await createTestNetwork({ nodes: 5, story: false })
   const a = network.nodes[0]!
   await a.classes.deploy('org', { code: await classCode(ORG) })
-  await a.classes.deploy('hall', { code: await hall("(await comet.object('org', 'o').all())[user]") })
+  await a.classes.deploy('hall', {
+    code: await hall("(await comet.object('org', 'o').all())[user]")
+  })
   // The read loses its majority, and the room keeps its own.
   const members = await a.ordered.lookup('org/o')
   const down = network.nodes.filter(({ id }) => id !== a.id && members.includes(id)).slice(0, 2)
   const survives = async (id: number) =>
-    (await a.ordered.lookup(`hall/${id}`)).filter((node) => down.some((one) => one.id === node)).length < 2
+    (await a.ordered.lookup(`hall/${id}`)).filter((node) => down.some((one) => one.id === node))
+      .length < 2
   let id = 0
   while (!(await survives(id))) id++
   await using ben = a.as('ben').room('hall', String(id))

@@ -33,6 +33,8 @@ export default class Board extends Room<{ said: { by: string | null; what: unkno
   }
 
   reasonsOf(id: string) {
-    return this.departures.filter((line) => line.startsWith(id)).map((line) => line.slice(id.length + 1))
+    return this.departures
+      .filter((line) => line.startsWith(id))
+      .map((line) => line.slice(id.length + 1))
   }
 }

@@ -27,7 +27,9 @@ test('a room joins at another node while one has asked for a pause', async (t) =
     [refusing, node].map((one) => startGateway(one, { host: '127.0.0.1', port: 0 }))
   )
   t.after(() => Promise.all(gateways.map((one) => one.stop())).then(() => node.stop()))
-  await node.classes.deploy('board', { code: await readObject(new URL('board.ts', import.meta.url)) })
+  await node.classes.deploy('board', {
+    code: await readObject(new URL('board.ts', import.meta.url))
+  })
 
   // The client begins at the first node, and waits exactly as long as it is asked to.
   const random = t.mock.method(Math, 'random', () => 0)

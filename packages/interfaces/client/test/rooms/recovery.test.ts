@@ -35,10 +35,19 @@ const gameCode = ({ mistake = '', graceMs = 0 } = {}) =>
 const Blank = ({ onRender }: { onRender: () => unknown }) => void onRender()
 
 /** Runs a hook in a component that draws nothing, so that a stub can stand for the page. `seen` has the result of each render. */
-function mount<Props, Result>(t: TestContext, hook: (props: Props) => Result, first: NoInfer<Props>) {
+function mount<Props, Result>(
+  t: TestContext,
+  hook: (props: Props) => Result,
+  first: NoInfer<Props>
+) {
   const target = { addEventListener() {}, removeEventListener() {} }
   Object.assign(globalThis, { window: { HTMLIFrameElement: class {} } })
-  const root = createRoot({ ...target, nodeType: 1, tagName: 'DIV', ownerDocument: target } as never)
+  const root = createRoot({
+    ...target,
+    nodeType: 1,
+    tagName: 'DIV',
+    ownerDocument: target
+  } as never)
   const seen: Result[] = []
   const render = (props: Props, key?: string) =>
     root.render(createElement(Blank, { onRender: () => seen.push(hook(props)), key }))
@@ -121,20 +130,23 @@ test('recovery', { concurrency: true }, async (t) => {
       assert.equal(await room.call.who!(), `${ISSUER}#bob`)
     }),
 
-    t.test('a room outlasts a deploy whose onJoin is broken, which a first join reports', async (t) => {
-      let jwt = ann
-      const client = connect(t, { jwt: () => jwt })
-      const room = client.room('fragile', t.name)
-      await room.ready
-      await node.classes.deploy('fragile', { code: broken })
-      await assert.rejects(client.room('fragile', 'new').ready, { code: 'METHOD_THREW' })
-      jwt = bob
-      await until(() => room.error?.code === 'METHOD_THREW')
-      assert.equal(room.status, 'left')
-      await assert.rejects(room.call.who!(), { code: 'METHOD_THREW' })
-      await node.classes.deploy('fragile', { code })
-      await until(() => room.status === 'joined')
-    }),
+    t.test(
+      'a room outlasts a deploy whose onJoin is broken, which a first join reports',
+      async (t) => {
+        let jwt = ann
+        const client = connect(t, { jwt: () => jwt })
+        const room = client.room('fragile', t.name)
+        await room.ready
+        await node.classes.deploy('fragile', { code: broken })
+        await assert.rejects(client.room('fragile', 'new').ready, { code: 'METHOD_THREW' })
+        jwt = bob
+        await until(() => room.error?.code === 'METHOD_THREW')
+        assert.equal(room.status, 'left')
+        await assert.rejects(room.call.who!(), { code: 'METHOD_THREW' })
+        await node.classes.deploy('fragile', { code })
+        await until(() => room.status === 'joined')
+      }
+    ),
 
     t.test('a refusal of the class ends a room, until the program joins again', async (t) => {
       let jwt = ann
@@ -170,17 +182,20 @@ test('recovery', { concurrency: true }, async (t) => {
       await shows(({ status }) => status === 'joined')
     }),
 
-    t.test('a join does not compete with the connection that its client has just left', async (t) => {
-      const client = connect(t, { jwt: ann })
-      let room = client.room('game', t.name, { args: ['first'] })
-      await room.ready
-      for (const name of ['skipped', 'second']) {
-        void room.leave()
-        room = client.room('game', t.name, { args: [name] })
+    t.test(
+      'a join does not compete with the connection that its client has just left',
+      async (t) => {
+        const client = connect(t, { jwt: ann })
+        let room = client.room('game', t.name, { args: ['first'] })
+        await room.ready
+        for (const name of ['skipped', 'second']) {
+          void room.leave()
+          room = client.room('game', t.name, { args: [name] })
+        }
+        await room.ready
+        assert.deepEqual(await gameOf(t).history!(), ['join first', 'leave', 'join second'])
       }
-      await room.ready
-      assert.deepEqual(await gameOf(t).history!(), ['join first', 'leave', 'join second'])
-    }),
+    ),
 
     t.test('a closed tab keeps its seat for the grace period', async (t) => {
       await node.classes.deploy('patient', { code: await gameCode({ graceMs: 600_000 }) })
@@ -195,7 +210,9 @@ test('recovery', { concurrency: true }, async (t) => {
       await second.ready
       await second.leave()
       const history = () => node.object('patient', 'p').history!()
-      await eventually(async () => assert.deepEqual(await history(), ['join ', 'return', 'join ', 'leave']))
+      await eventually(async () =>
+        assert.deepEqual(await history(), ['join ', 'return', 'join ', 'leave'])
+      )
     }),
 
     t.test('useRoom follows a sign-in and its arguments, and joins again on request', async (t) => {

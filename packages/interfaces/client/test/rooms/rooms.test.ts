@@ -75,7 +75,9 @@ test('rooms', async (t) => {
   await nodes.start('abc')
   const [a, b] = [await serve('a'), await serve('b')]
   await eventually(async () =>
-    nodes.at('a').classes.deploy('board', { code: await readObject(new URL('board.ts', import.meta.url)) })
+    nodes
+      .at('a')
+      .classes.deploy('board', { code: await readObject(new URL('board.ts', import.meta.url)) })
   )
   // After a change of leader, clients are told that they may have missed events.
   await nodes.settled()
@@ -168,7 +170,10 @@ test('rooms', async (t) => {
     await assert.rejects(connect(t, { token: 'operator' }).room('absent', '1').ready, {
       code: 'CLASS_UNKNOWN'
     })
-    assert.equal((await ask(a.url, 'GET', '/v1/rooms/board/1', { headers: bearer('page') })).status, 403)
+    assert.equal(
+      (await ask(a.url, 'GET', '/v1/rooms/board/1', { headers: bearer('page') })).status,
+      403
+    )
 
     const [ann, eve] = [await join(t), await raw(t)]
     const path = `/v1/classes/board/${encodeURIComponent(idOf(t))}/quit`
@@ -187,32 +192,35 @@ test('rooms', async (t) => {
     await until(() => ann.error?.code === 'TOKEN_INVALID')
   })
 
-  await t.test('a client joins again after a lost socket, and at another gateway after a stop', async (t) => {
-    const [c, bob] = [await serve('c'), await join(t, { nodes: b.url })]
-    const [first, second] = [await startProxy(t, c.url), await startProxy(t, a.url)]
-    second.badGateways = Infinity
-    const ann = await join(t, { nodes: [first.url, second.url], presence: 'first' })
-    const ids = [ann.id]
-    first.loses = 'answer'
-    const added = Promise.all([ann.call.add(), ann.call.add()])
-    await until(() => ann.status === 'joining' || ann.id !== ids[0])
-    ann.setPresence('second')
-    assert.deepEqual(await added, [1, 2])
-    await sees(bob, 'second')
-    await until(() => ann.status === 'joined')
-    // The gateway's report of the broken socket races with the new join.
-    assert.match(String(await reasonsOf(t, ids[0])), /^(left|lost)$/)
-    ids.push(ann.id)
-    assert.equal(sessionOf(ids[0]!), sessionOf(ids[1]!))
-    second.badGateways = 0
-    await c.stop()
-    await hasLeft(t, ids[1], 'lost')
-    await bob.call.say(await ann.call.add())
-    await eventually(async () => assert.deepEqual(ann.heard.slice(-3), ['missed', 3, 3]))
-    assert.equal(ann.heard[0], 'missed')
-    assert.deepEqual(bob.heard, [1, 2, 3, 3])
-    await sees(bob, 'second')
-  })
+  await t.test(
+    'a client joins again after a lost socket, and at another gateway after a stop',
+    async (t) => {
+      const [c, bob] = [await serve('c'), await join(t, { nodes: b.url })]
+      const [first, second] = [await startProxy(t, c.url), await startProxy(t, a.url)]
+      second.badGateways = Infinity
+      const ann = await join(t, { nodes: [first.url, second.url], presence: 'first' })
+      const ids = [ann.id]
+      first.loses = 'answer'
+      const added = Promise.all([ann.call.add(), ann.call.add()])
+      await until(() => ann.status === 'joining' || ann.id !== ids[0])
+      ann.setPresence('second')
+      assert.deepEqual(await added, [1, 2])
+      await sees(bob, 'second')
+      await until(() => ann.status === 'joined')
+      // The gateway's report of the broken socket races with the new join.
+      assert.match(String(await reasonsOf(t, ids[0])), /^(left|lost)$/)
+      ids.push(ann.id)
+      assert.equal(sessionOf(ids[0]!), sessionOf(ids[1]!))
+      second.badGateways = 0
+      await c.stop()
+      await hasLeft(t, ids[1], 'lost')
+      await bob.call.say(await ann.call.add())
+      await eventually(async () => assert.deepEqual(ann.heard.slice(-3), ['missed', 3, 3]))
+      assert.equal(ann.heard[0], 'missed')
+      assert.deepEqual(bob.heard, [1, 2, 3, 3])
+      await sees(bob, 'second')
+    }
+  )
 
   await t.test('only the secret of a session replaces its connection', async (t) => {
     const [ann, eve] = [await join(t), await raw(t)]
@@ -261,18 +269,21 @@ test('rooms', async (t) => {
     await sees(bob)
   })
 
-  await t.test('a client that floods is slowed, and its neighbour at the address is not', async (t) => {
-    const [bob, eve] = [await join(t), await raw(t)]
-    for (let at = 0; at < 100_000; at++) {
-      eve.send({ to: 1, body: at % 2 ? { presence: at } : { emit: { method: 'say' } } })
-      // The nodes share this thread.
-      if (at % 1_000 === 0) await setImmediate()
+  await t.test(
+    'a client that floods is slowed, and its neighbour at the address is not',
+    async (t) => {
+      const [bob, eve] = [await join(t), await raw(t)]
+      for (let at = 0; at < 100_000; at++) {
+        eve.send({ to: 1, body: at % 2 ? { presence: at } : { emit: { method: 'say' } } })
+        // The nodes share this thread.
+        if (at % 1_000 === 0) await setImmediate()
+      }
+      await until(() => typeof bob.peers[0]?.presence === 'number')
+      for (let count = 1; count <= 3; count++) assert.equal(await bob.call.add(), count)
+      // One read a second takes a minute for all of them.
+      assert.ok((bob.peers[0]?.presence as number) < 90_000)
     }
-    await until(() => typeof bob.peers[0]?.presence === 'number')
-    for (let count = 1; count <= 3; count++) assert.equal(await bob.call.add(), count)
-    // One read a second takes a minute for all of them.
-    assert.ok((bob.peers[0]?.presence as number) < 90_000)
-  })
+  )
 
   await t.test('a client that does not read is told what it has missed', async (t) => {
     const eve = await raw(t)
@@ -303,29 +314,32 @@ test('rooms', async (t) => {
         assert.deepEqual([bob.status, bob.heard], ['joined', []])
       }),
 
-      t.test('a connection ends with its JWT, continues with a renewal, and follows the user', async (t) => {
-        const exp = inSeconds(8)
-        let jwt = await provider.sign('ann', { exp })
-        const [ann, bob] = await Promise.all([
-          join(t, { jwt: () => jwt }),
-          join(t, { jwt: await provider.sign('bob', { exp }) })
-        ])
-        const ids = [ann.id, bob.id]
-        jwt = await provider.sign('ann')
-        await until(() => bob.status === 'left', 'the JWT to expire', 2 * LIMIT_MS)
-        assert.equal(bob.error?.code, 'JWT_EXPIRED')
-        await hasLeft(t, ids[1], 'expired')
-        await ann.call.add()
-        assert.equal(ann.id, ids[0])
-        const other = await join(t)
-        jwt = await provider.sign('cy')
-        await eventually(async () =>
-          assert.deepEqual(
-            other.peers.map(({ user }) => user),
-            [`${ISSUER}#cy`]
+      t.test(
+        'a connection ends with its JWT, continues with a renewal, and follows the user',
+        async (t) => {
+          const exp = inSeconds(8)
+          let jwt = await provider.sign('ann', { exp })
+          const [ann, bob] = await Promise.all([
+            join(t, { jwt: () => jwt }),
+            join(t, { jwt: await provider.sign('bob', { exp }) })
+          ])
+          const ids = [ann.id, bob.id]
+          jwt = await provider.sign('ann')
+          await until(() => bob.status === 'left', 'the JWT to expire', 2 * LIMIT_MS)
+          assert.equal(bob.error?.code, 'JWT_EXPIRED')
+          await hasLeft(t, ids[1], 'expired')
+          await ann.call.add()
+          assert.equal(ann.id, ids[0])
+          const other = await join(t)
+          jwt = await provider.sign('cy')
+          await eventually(async () =>
+            assert.deepEqual(
+              other.peers.map(({ user }) => user),
+              [`${ISSUER}#cy`]
+            )
           )
-        )
-      })
+        }
+      )
     ])
   })
 

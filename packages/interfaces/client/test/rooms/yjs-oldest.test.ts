@@ -9,9 +9,22 @@ const HOOK = `import { registerHooks } from 'node:module'
   registerHooks({ resolve: (name, context, next) => next(name === 'yjs' ? 'yjs-oldest' : name, context) })`
 
 test('the oldest Yjs drops histories', () => {
-  const manifest = JSON.parse(readFileSync(new URL('../../../../../package.json', import.meta.url), 'utf8'))
-  assert.equal(manifest.devDependencies['yjs-oldest'], manifest.peerDependencies.yjs.replace('^', 'npm:yjs@'))
+  const manifest = JSON.parse(
+    readFileSync(new URL('../../../../../package.json', import.meta.url), 'utf8')
+  )
+  assert.equal(
+    manifest.devDependencies['yjs-oldest'],
+    manifest.peerDependencies.yjs.replace('^', 'npm:yjs@')
+  )
   const file = join(import.meta.dirname, 'yjs-overwritten.test.ts')
-  const words = ['--import', `data:text/javascript,${encodeURIComponent(HOOK)}`, '--test-reporter=tap', file]
-  assert.match(execFileSync(process.execPath, words, { env: {}, encoding: 'utf8' }), /^# pass [1-9]/m)
+  const words = [
+    '--import',
+    `data:text/javascript,${encodeURIComponent(HOOK)}`,
+    '--test-reporter=tap',
+    file
+  ]
+  assert.match(
+    execFileSync(process.execPath, words, { env: {}, encoding: 'utf8' }),
+    /^# pass [1-9]/m
+  )
 })

@@ -20,7 +20,8 @@ const contentOf = (doc: Y.Doc) => doc.getMap().toJSON()
 /** Enough history for values to be copied. */
 function drag(doc: Y.Doc, ...keys: string[]): void {
   doc.transact(() => {
-    for (let move = 0; move < 5_000; move++) doc.getMap().set(keys[move % keys.length] as string, move)
+    for (let move = 0; move < 5_000; move++)
+      doc.getMap().set(keys[move % keys.length] as string, move)
   })
 }
 
@@ -81,7 +82,19 @@ test('a user can undo moves from before two copies', () => {
 })
 
 test('undo and redo give the same values as without a copy, whenever that is made and arrives', () => {
-  const steps = ['set', 'delete', 'undo', 'redo', 'undo', 'undo', 'redo', 'set', 'undo', 'redo', 'redo']
+  const steps = [
+    'set',
+    'delete',
+    'undo',
+    'redo',
+    'undo',
+    'undo',
+    'redo',
+    'set',
+    'undo',
+    'redo',
+    'redo'
+  ]
   const start = new Y.Doc()
   start.getMap().set('x', 'start')
   const valuesWith = (made: number, arrives: number) => {
@@ -102,7 +115,11 @@ test('undo and redo give the same values as without a copy, whenever that is mad
   const expected = valuesWith(-1, -1)
   for (let made = 0; made < steps.length; made++)
     for (let arrives = made; arrives < steps.length; arrives++)
-      assert.deepEqual(valuesWith(made, arrives), expected, `made at ${made}, arrives at ${arrives}`)
+      assert.deepEqual(
+        valuesWith(made, arrives),
+        expected,
+        `made at ${made}, arrives at ${arrives}`
+      )
 })
 
 test("an undo after a copy leaves another user's value alone", () => {
@@ -122,7 +139,8 @@ test("an undo after a copy leaves another user's value alone", () => {
 
 test('a shared type keeps its identity', () => {
   const page = new Y.Doc()
-  for (let round = 0; round < 10; round++) for (const key of 'ab') page.getMap().set(key, new Y.Text(key))
+  for (let round = 0; round < 10; round++)
+    for (const key of 'ab') page.getMap().set(key, new Y.Text(key))
   drag(page, 'x', 'y')
   const snapshot = snapshotOf(page)
   ;(page.getMap().get('a') as Y.Text).insert(1, '!')
@@ -133,8 +151,12 @@ test('shortened histories end with the same values, whichever edits are concurre
   for (let seed = 0; seed < 2; seed++) {
     const prng = createPrng(`histories ${seed}`)
     const log: Uint8Array[] = []
-    const pages = [1, 2, 3].map((rank) => ({ doc: Object.assign(new Y.Doc(), { clientID: rank }), read: 0 }))
-    for (const { doc } of pages) doc.on('update', (update, origin) => origin === null && log.push(update))
+    const pages = [1, 2, 3].map((rank) => ({
+      doc: Object.assign(new Y.Doc(), { clientID: rank }),
+      read: 0
+    }))
+    for (const { doc } of pages)
+      doc.on('update', (update, origin) => origin === null && log.push(update))
     // Few conflicts remain unresolved for each key, so there are many keys.
     for (let round = 0; round < 400; round++) {
       const page = prng.pick(pages)
@@ -145,7 +167,8 @@ test('shortened histories end with the same values, whichever edits are concurre
         for (let moves = round < 300 ? 24 : 2; moves > 0; moves--) {
           const key = `key ${prng.below(150)}`
           if (prng.chance(0.05)) page.doc.getMap().delete(key)
-          else for (let again = prng.below(2); again >= 0; again--) page.doc.getMap().set(key, round)
+          else
+            for (let again = prng.below(2); again >= 0; again--) page.doc.getMap().set(key, round)
         }
       })
     }
@@ -179,7 +202,10 @@ test('a late edit competes with the edit that it was concurrent with, not with t
       Object.assign(doc, { clientID }).getMap().set('x', value)
     const update = Y.encodeStateAsUpdate(late, known)
     const { origin } = Y.decodeUpdate(update).structs[0] as Y.Item
-    assert.notDeepEqual(shortenHistories(doc, new Set([Y.getItem(doc.store, origin as Y.ID)]), []), [])
+    assert.notDeepEqual(
+      shortenHistories(doc, new Set([Y.getItem(doc.store, origin as Y.ID)]), []),
+      []
+    )
     assert.equal(contentOf(docOf(Y.encodeStateAsUpdate(doc), update)).x, winner)
   }
 })

@@ -82,23 +82,26 @@ test('a provider recovers', async (t) => {
     [200_000, 'FULL'],
     [26_000_000, 'UPDATE_TOO_LARGE']
   ] as const)
-    await t.test(`from a paste of ${length} characters that is undone, and is not sent again`, async (t) => {
-      using ann = open(t.name)
-      await ann.notes.change({ allowed: 10_000 })
-      const undoing = new Y.UndoManager(ann.text, { trackedOrigins: new Set(['paste']) })
-      ann.text.insert(0, 'Hi')
-      await ann.saves('Hi')
-      ann.provider.doc.transact(() => ann.text.insert(1, 'x'.repeat(length)), 'paste')
-      await wait(() => ann.errors.length > 0)
-      ann.sent = 0
-      for (const letter of 'cba') ann.text.insert(0, letter)
-      await network.advance(100)
-      assert.equal(ann.provider.saved, false)
-      undoing.undo()
-      await ann.saves('abcHi')
-      assert.deepEqual(ann.errors, [refusal])
-      assert.ok(ann.sent < 200, `${ann.sent} bytes`)
-    })
+    await t.test(
+      `from a paste of ${length} characters that is undone, and is not sent again`,
+      async (t) => {
+        using ann = open(t.name)
+        await ann.notes.change({ allowed: 10_000 })
+        const undoing = new Y.UndoManager(ann.text, { trackedOrigins: new Set(['paste']) })
+        ann.text.insert(0, 'Hi')
+        await ann.saves('Hi')
+        ann.provider.doc.transact(() => ann.text.insert(1, 'x'.repeat(length)), 'paste')
+        await wait(() => ann.errors.length > 0)
+        ann.sent = 0
+        for (const letter of 'cba') ann.text.insert(0, letter)
+        await network.advance(100)
+        assert.equal(ann.provider.saved, false)
+        undoing.undo()
+        await ann.saves('abcHi')
+        assert.deepEqual(ann.errors, [refusal])
+        assert.ok(ann.sent < 200, `${ann.sent} bytes`)
+      }
+    )
 
   await t.test('from a paste that is deleted before its refusal, and from a word', async (t) => {
     using ann = open(t.name)
@@ -125,7 +128,9 @@ test('a provider recovers', async (t) => {
   })
 
   await t.test('when it may join, and when it may write', async (t) => {
-    await node.object<{ change(rules: Partial<Rules>): void }>('notes', t.name).change({ joins: false })
+    await node
+      .object<{ change(rules: Partial<Rules>): void }>('notes', t.name)
+      .change({ joins: false })
     using ann = open(t.name)
     const rights: boolean[] = []
     ann.provider.on('canWrite', (canWrite) => rights.push(canWrite))
@@ -166,7 +171,8 @@ test('a provider recovers', async (t) => {
     const all = codes.map((code) => {
       const ann = pages.use(open(code))
       ann.before = (method) => {
-        if (ann.calls.indexOf(method) === ann.calls.length - 1) throw new HalleyError(code, 'injected')
+        if (ann.calls.indexOf(method) === ann.calls.length - 1)
+          throw new HalleyError(code, 'injected')
       }
       ann.text.insert(0, code)
       return ann

@@ -28,7 +28,10 @@ interface Board {
   cachedShapes(): unknown
 }
 
-const contentOf = (doc: Y.Doc) => ({ text: doc.getText().toString(), shapes: doc.getMap('shapes').toJSON() })
+const contentOf = (doc: Y.Doc) => ({
+  text: doc.getText().toString(),
+  shapes: doc.getMap('shapes').toJSON()
+})
 
 async function start(t: TestContext, first = code) {
   const network = await createTestNetwork({ nodes: 1, n: 1, cacheLoss: 0 })
@@ -41,7 +44,8 @@ async function start(t: TestContext, first = code) {
   await node.classes.deploy('board', { code: first })
   const open = (client: Pick<Client, 'room'> = node) =>
     new HalleyProvider(client, 'board', '1', docs[docs.push(new Y.Doc()) - 1]!)
-  const saved = (...all: HalleyProvider[]) => network.until(() => all.every((one) => one.synced && one.saved))
+  const saved = (...all: HalleyProvider[]) =>
+    network.until(() => all.every((one) => one.synced && one.saved))
   const board = node.object<Board>('board', '1')
   /** The class and a new reader have the writer's content, and no more than these bytes are stored. */
   const holds = async (writer: HalleyProvider, bytes: number) => {
@@ -100,7 +104,10 @@ test('a whiteboard stays small, and keeps a move that was made offline', async (
 })
 
 /** Returns once the values of all keys with a long history have been copied. */
-async function dropHistory({ network, saved }: Awaited<ReturnType<typeof start>>, writer: HalleyProvider) {
+async function dropHistory(
+  { network, saved }: Awaited<ReturnType<typeof start>>,
+  writer: HalleyProvider
+) {
   const { clients } = writer.doc.store
   writer.doc.transact(() => {
     for (let x = 0; x < 5_000; x++) writer.doc.getMap('other').set(`${x % 2}`, x)

@@ -13,14 +13,18 @@ import type Notes from './notes.ts'
 test('an abandoned upload is removed, and a finished one cannot be changed', async () => {
   await using network = await createTestNetwork({ nodes: 1, n: 1 })
   const node = network.nodes[0]!
-  await node.classes.deploy('notes', { code: await readObject(new URL('notes.ts', import.meta.url)) })
+  await node.classes.deploy('notes', {
+    code: await readObject(new URL('notes.ts', import.meta.url))
+  })
   const doc = new Y.Doc()
   doc.getText().insert(0, 'kept')
   const [finished, abandoned] = ['a'.repeat(32), 'b'.repeat(32)]
   const room = node.room<Notes>('notes', '1')
   await room.call.yjsUpload(finished, 0, Y.encodeStateAsUpdate(doc))
   await room.call.yjsFinish(finished)
-  await assert.rejects(room.call.yjsUpload(finished, 0, new Uint8Array(1)), { code: 'UPLOAD_UNKNOWN' })
+  await assert.rejects(room.call.yjsUpload(finished, 0, new Uint8Array(1)), {
+    code: 'UPLOAD_UNKNOWN'
+  })
   const count = async () => (await node.ordered.rows('notes/1')).count
   const before = await count()
   await room.call.yjsUpload(abandoned, 0, new Uint8Array(PART_BYTES))

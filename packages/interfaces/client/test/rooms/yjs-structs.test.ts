@@ -8,7 +8,18 @@ import { type Cursor, UpdateReader, UpdateWriter } from '../../src/yjs/structs.t
 
 type Prng = ReturnType<typeof createPrng>
 
-const VALUES = [null, undefined, true, false, -70_000, 0.5, 0.1, 2n ** 40n, 'é', Uint8Array.of(1, 2)]
+const VALUES = [
+  null,
+  undefined,
+  true,
+  false,
+  -70_000,
+  0.5,
+  0.1,
+  2n ** 40n,
+  'é',
+  Uint8Array.of(1, 2)
+]
 
 function edit(doc: Y.Doc, prng: Prng): void {
   const [text, map, xml] = [doc.getText('text'), doc.getMap('map'), doc.getXmlFragment('xml')]
@@ -16,14 +27,17 @@ function edit(doc: Y.Doc, prng: Prng): void {
   const key = `key ${prng.below(4)}`
   const at = prng.chance(0.5) ? 0 : text.length
   prng.pick([
-    () => text.insert(at, '\ufeffaé€😀'.repeat(prng.pick([1, 2, 4_000])), { bold: prng.chance(0.5) }),
+    () =>
+      text.insert(at, '\ufeffaé€😀'.repeat(prng.pick([1, 2, 4_000])), { bold: prng.chance(0.5) }),
     () => text.insertEmbed(at, { picture: 'cat' }),
     () => map.set(key, prng.pick([value, new Uint8Array(40_000), new Y.Doc({ guid: 'sub' })])),
     () => map.set(key, new Y.Map([['inner', value]])),
     () => map.delete(key),
     () => doc.getArray('list').insert(0, [value, 7, 'x']),
     () =>
-      xml.insert(0, [prng.pick([new Y.XmlElement('p'), new Y.XmlText('a'), new Y.XmlHook('hook') as never])])
+      xml.insert(0, [
+        prng.pick([new Y.XmlElement('p'), new Y.XmlText('a'), new Y.XmlHook('hook') as never])
+      ])
   ])()
 }
 
@@ -71,7 +85,11 @@ test('a large value is passed and deleted without being read', () => {
   doc.getMap().set('title', 'Cat')
   const whole = Y.encodeStateAsUpdate(doc)
   const [parts, read, writer] = [cut(whole), [] as number[], new UpdateWriter()]
-  const reader = new UpdateReader(whole.length, (index) => parts[read[read.push(index) - 1]!]!, null)
+  const reader = new UpdateReader(
+    whole.length,
+    (index) => parts[read[read.push(index) - 1]!]!,
+    null
+  )
   for (let struct = reader.next(); struct !== undefined; struct = reader.next())
     writer.add(struct, struct.clock === 0 ? reader.encodeDeleted(struct) : reader.encode(struct))
   const copy = new Y.Doc()
@@ -82,7 +100,9 @@ test('a large value is passed and deleted without being read', () => {
 test('random bytes end the reading, or are refused', () => {
   const prng = createPrng('garbage')
   for (let round = 0; round < 500; round++) {
-    const bytes = Uint8Array.from({ length: 1 + prng.below(30) }, () => prng.below(prng.pick([4, 11, 256])))
+    const bytes = Uint8Array.from({ length: 1 + prng.below(30) }, () =>
+      prng.below(prng.pick([4, 11, 256]))
+    )
     try {
       const reader = readerOf(bytes)
       for (let count = 0; reader.next() !== undefined;) assert.ok(++count < bytes.length)

@@ -48,7 +48,9 @@ test('Yjs documents', async (t) => {
     tokens: await fileOf(t, 'call:notes,shared page')
   })
   t.after(() => gateway.stop().then(() => node.stop()))
-  await node.classes.deploy('notes', { code: await readObject(new URL('notes.ts', import.meta.url)) })
+  await node.classes.deploy('notes', {
+    code: await readObject(new URL('notes.ts', import.meta.url))
+  })
   const connect = (t: TestContext, nodes = gateway.url) => {
     const client = createClient({ nodes, token: 'page', timeoutMs: LIMIT_MS })
     t.after(() => client.close())
@@ -83,7 +85,15 @@ test('Yjs documents', async (t) => {
     await notes(t).sign(' Cy')
     await until(() => textOf(bob) === 'milk tea! Cy')
     await agree(ann, bob)
-    assert.deepEqual(events, ['connected', true, false, 'disconnected', 'connecting', 'connected', true])
+    assert.deepEqual(events, [
+      'connected',
+      true,
+      false,
+      'disconnected',
+      'connecting',
+      'connected',
+      true
+    ])
 
     // A copy from the browser's storage sends only what is new, which may be a deletion alone.
     const copyOf = () => {
@@ -113,7 +123,8 @@ test('Yjs documents', async (t) => {
         const on = room.on.bind(room)
         let count = 0
         // The last event has to arrive, because nothing else shows that there was one.
-        room.on = (event, listener) => on(event, (value) => (isLossy && ++count % 3 === 0) || listener(value))
+        room.on = (event, listener) =>
+          on(event, (value) => (isLossy && ++count % 3 === 0) || listener(value))
         return room
       }
     }
@@ -140,7 +151,9 @@ test('Yjs documents', async (t) => {
   await t.test('awareness follows the connections', async (t) => {
     const [ann, bob] = [open(t), open(t)]
     const shows = (...states: unknown[]) =>
-      eventually(async () => assert.deepEqual([...bob.awareness.getStates().values()].slice(1), states))
+      eventually(async () =>
+        assert.deepEqual([...bob.awareness.getStates().values()].slice(1), states)
+      )
     await shows({})
     ann.awareness.setLocalStateField('user', 'Ann')
     await shows({ user: 'Ann' })
@@ -152,16 +165,25 @@ test('Yjs documents', async (t) => {
     assert.deepEqual(ann.errors, ['VALUE_TOO_LARGE'])
     ann.disconnect()
     ann.connect()
-    const odd = [7, { client: -1, clock: 0, state: {} }, { client: 1, clock: 0, state: { big: 1n } }]
+    const odd = [
+      7,
+      { client: -1, clock: 0, state: {} },
+      { client: 1, clock: 0, state: { big: 1n } }
+    ]
     const mine = { client: bob.doc.clientID, clock: 99, state: null }
-    for (const presence of [...odd, mine]) await connect(t).room('notes', t.name, { presence }).ready
+    for (const presence of [...odd, mine])
+      await connect(t).room('notes', t.name, { presence }).ready
     ann.awareness.setLocalState({ user: 'last' })
     await shows({ user: 'last' })
     assert.deepEqual(bob.awareness.getLocalState(), {})
   })
 
   await t.test('the class decides who reads and writes', async (t) => {
-    const [ann, reader, stranger] = [open(t), open(t, { args: ['reader'] }), open(t, { args: ['stranger'] })]
+    const [ann, reader, stranger] = [
+      open(t),
+      open(t, { args: ['reader'] }),
+      open(t, { args: ['stranger'] })
+    ]
     await type(ann, 'hi')
     await agree(ann, reader)
     reader.doc.getText().insert(0, 'x')
@@ -170,42 +192,52 @@ test('Yjs documents', async (t) => {
       [reader.errors, reader.saved, stranger.errors, stranger.status],
       [['READ_ONLY'], false, ['PRIVATE'], 'disconnected']
     )
-    await assert.rejects(connect(t).object<Notes>('notes', t.name).yjsRead('', false), { code: 'JOIN_FIRST' })
+    await assert.rejects(connect(t).object<Notes>('notes', t.name).yjsRead('', false), {
+      code: 'JOIN_FIRST'
+    })
     const { call } = connect(t).room<Notes>('notes', t.name)
     await assert.rejects(call.yjsWrite(new Uint8Array([1, 2, 3])), { code: 'UPDATE_INVALID' })
-    await assert.rejects(call.yjsUpload('0'.repeat(32), 1, new Uint8Array(1)), { code: 'UPLOAD_UNKNOWN' })
+    await assert.rejects(call.yjsUpload('0'.repeat(32), 1, new Uint8Array(1)), {
+      code: 'UPLOAD_UNKNOWN'
+    })
     assert.equal(await notes(t).text(), 'hi')
   })
 
-  await t.test('a snapshot drops what was deleted, and a client from before it catches up', async (t) => {
-    const [ann, bob] = [open(t), open(t)]
-    await type(ann, 'a')
-    await agree(ann, bob)
-    bob.disconnect()
-    bob.doc.getText().insert(0, 'b')
-    ann.doc.getText().insert(1, 'x'.repeat(30_000))
-    await agree(ann)
-    ann.doc.getText().delete(1, 30_000)
-    await type(ann, 'c'.repeat(200))
-    await until(async () => (await stored(t)).bytes < 10_000)
-    bob.connect()
-    assert.equal(await agree(ann, bob, open(t)), `ba${'c'.repeat(200)}`)
-  })
-
-  await t.test('a document beyond what one event can read is stored, merged and read', async (t) => {
-    const [ann, bob] = [open(t), open(t)]
-    await agree(ann, bob)
-    for (const length of [20_000, 200_000, 1_500_000]) {
-      ann.doc.getText().insert(0, 'x'.repeat(length))
+  await t.test(
+    'a snapshot drops what was deleted, and a client from before it catches up',
+    async (t) => {
+      const [ann, bob] = [open(t), open(t)]
+      await type(ann, 'a')
       await agree(ann, bob)
+      bob.disconnect()
+      bob.doc.getText().insert(0, 'b')
+      ann.doc.getText().insert(1, 'x'.repeat(30_000))
+      await agree(ann)
+      ann.doc.getText().delete(1, 30_000)
+      await type(ann, 'c'.repeat(200))
+      await until(async () => (await stored(t)).bytes < 10_000)
+      bob.connect()
+      assert.equal(await agree(ann, bob, open(t)), `ba${'c'.repeat(200)}`)
     }
-    const { count } = await stored(t)
-    await type(bob, 'y'.repeat(220))
-    // A compaction that the large updates have made due may come in the midst of typing, and leave too few keystrokes for another.
-    await until(async () => (await stored(t)).count < count + 200)
-    assert.equal((await agree(ann, bob, open(t))).length, 1_720_220)
-    await assert.rejects(notes(t).text(), { code: 'DOCUMENT_TOO_LARGE' })
-  })
+  )
+
+  await t.test(
+    'a document beyond what one event can read is stored, merged and read',
+    async (t) => {
+      const [ann, bob] = [open(t), open(t)]
+      await agree(ann, bob)
+      for (const length of [20_000, 200_000, 1_500_000]) {
+        ann.doc.getText().insert(0, 'x'.repeat(length))
+        await agree(ann, bob)
+      }
+      const { count } = await stored(t)
+      await type(bob, 'y'.repeat(220))
+      // A compaction that the large updates have made due may come in the midst of typing, and leave too few keystrokes for another.
+      await until(async () => (await stored(t)).count < count + 200)
+      assert.equal((await agree(ann, bob, open(t))).length, 1_720_220)
+      await assert.rejects(notes(t).text(), { code: 'DOCUMENT_TOO_LARGE' })
+    }
+  )
 
   await t.test('a client gives a deleted document what it has', async (t) => {
     const ann = open(t)
@@ -219,7 +251,10 @@ test('Yjs documents', async (t) => {
   })
 
   await t.test('the example refuses what does not fit', async (t) => {
-    const file = new URL('../../../../../examples/shared-document/shared-document.ts', import.meta.url)
+    const file = new URL(
+      '../../../../../examples/shared-document/shared-document.ts',
+      import.meta.url
+    )
     await node.classes.deploy('shared', { code: await readObject(file) })
     for (const [length, code] of [
       [600_000, 'DOCUMENT_FULL'],

@@ -63,7 +63,10 @@ export function admit(
 /** @throws GatewayError ADMIN_ONLY */
 export function checkPublic({ isPublic }: AccessRules, needed: Right | 'none'): void {
   if (isPublic && (needed === 'monitor' || needed === 'operate'))
-    throw new GatewayError('ADMIN_ONLY', 'this address serves only objects; ask the one of --http-admin')
+    throw new GatewayError(
+      'ADMIN_ONLY',
+      'this address serves only objects; ask the one of --http-admin'
+    )
 }
 
 /** Keeps an HTTP connection open only while its token is valid, and ends a request that loses its right before it is answered. */
@@ -92,7 +95,11 @@ function bindToToken(
 }
 
 // A separate function, so that the closure does not keep the last request of an idle connection in memory.
-function idleRecheck(connections: Connections, connection: Connection, credential: Credential): () => void {
+function idleRecheck(
+  connections: Connections,
+  connection: Connection,
+  credential: Credential
+): () => void {
   return () => {
     if (credential.grant === undefined) connections.distrust(connection)
   }
@@ -109,10 +116,15 @@ function requireSlot(
 ): void {
   const connection = connections.of(request.socket)
   if (connection.isProxied) connections.move(connection, sourceAt(ip()))
-  if (connection.hasSlot || !connections.isTrusted(connection) || connections.takeSlotIfFree(connection))
+  if (
+    connection.hasSlot ||
+    !connections.isTrusted(connection) ||
+    connections.takeSlotIfFree(connection)
+  )
     return
   try {
-    if (needed === 'read' || needed === 'write' || opensSocket(request)) connections.takeSlot(connection)
+    if (needed === 'read' || needed === 'write' || opensSocket(request))
+      connections.takeSlot(connection)
   } finally {
     if (!connection.hasSlot) setHeader('connection', 'close')
   }

@@ -51,7 +51,13 @@ export type CheckPage = (
   setHeader: SetHeader
 ) => Answer | undefined
 
-export function pageChecker({ names, origins, pagePort, hasTokens, isProxy }: TrustedSites): CheckPage {
+export function pageChecker({
+  names,
+  origins,
+  pagePort,
+  hasTokens,
+  isProxy
+}: TrustedSites): CheckPage {
   const allowed = new Set(origins)
   const known = new Set(['localhost', ...names.map(nameInOption)])
   // A name that cannot be parsed, such as an empty one, allows nothing.
@@ -65,7 +71,8 @@ export function pageChecker({ names, origins, pagePort, hasTokens, isProxy }: Tr
     const isProxied = !hasTokens && isProxy(socket.remoteAddress)
     const checkHost = (given: string) => {
       const name = normalizeHost(given)
-      if (!isOwnName(name, known, socket) && !(isProxied && cannotBeRebound(name))) throw foreignHost(given)
+      if (!isOwnName(name, known, socket) && !(isProxied && cannotBeRebound(name)))
+        throw foreignHost(given)
     }
     // Only HTTP/1.0 allows a request without Host, and browsers do not use HTTP/1.0.
     if (host !== undefined && !hasTokens && hosts.get(socket) !== host) {
@@ -73,13 +80,17 @@ export function pageChecker({ names, origins, pagePort, hasTokens, isProxy }: Tr
       hosts.set(socket, host)
     }
     if (isProxied)
-      for (const forwarded of String(request.headers['x-forwarded-host'] ?? '').match(/[^,\s]+/g) ?? [])
+      for (const forwarded of String(request.headers['x-forwarded-host'] ?? '').match(/[^,\s]+/g) ??
+        [])
         checkHost(forwarded)
     // A class that answers HTTP decides itself which origins it serves.
     if (about.isForClass) return undefined
     if (
       origin !== undefined &&
-      (allowed.has(origin) || allowed.has('*') || isForAllPages || isAtPort(origin, host, pagePort?.()))
+      (allowed.has(origin) ||
+        allowed.has('*') ||
+        isForAllPages ||
+        isAtPort(origin, host, pagePort?.()))
     )
       return allowOrigin(request, origin, setHeader)
     // Undefined for the origin `null`, and for anything else that is not a URL.
@@ -139,7 +150,11 @@ function nameInOption(text: string): string | undefined {
   return normalizeHost(trimPasted(text).replace(/^https?:\/\/([^/]*)\/?$/i, '$1'))
 }
 
-function isOwnName(name: string | undefined, known: Set<string | undefined>, socket: Socket): boolean {
+function isOwnName(
+  name: string | undefined,
+  known: Set<string | undefined>,
+  socket: Socket
+): boolean {
   if (name === undefined) return false
   if (known.has(name) || name === '::1' || (isIPv4(name) && name.startsWith('127.'))) return true
   return name === normalizeHost(socket.localAddress ?? '')

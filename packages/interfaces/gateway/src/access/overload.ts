@@ -25,8 +25,14 @@ const WAITING_SHARE = 0.75
 
 // The errors are created once, because a stack trace would be a large part of a refusal's cost.
 const ERRORS = {
-  refused: new HalleyError('BUSY', 'this node gets more requests than its CPU can serve; nothing was done'),
-  gone: new HalleyError('BUSY', 'the client closed its connection while its request waited; nothing was done')
+  refused: new HalleyError(
+    'BUSY',
+    'this node gets more requests than its CPU can serve; nothing was done'
+  ),
+  gone: new HalleyError(
+    'BUSY',
+    'the client closed its connection while its request waited; nothing was done'
+  )
 }
 
 /** Whether the request was dropped because its client had left. That is no sign of overload. */
@@ -61,7 +67,9 @@ export class Overload {
   /** Connects the queues to the meter. Returns a function that disconnects them. */
   begin(): () => void {
     const load = this.#load
-    const exclude = load.include(() => Math.max(this.acceptQueue.waitMs, this.#queue.waitMs(steadyMs())))
+    const exclude = load.include(() =>
+      Math.max(this.acceptQueue.waitMs, this.#queue.waitMs(steadyMs()))
+    )
     let refused = this.#counts.refused
     const stopSampling = load.onSample(() => {
       if (this.#counts.refused > refused) this.#queue.lostClient()
@@ -134,7 +142,8 @@ export class Overload {
     this.#isScheduled = false
     if (this.#isAcceptingLate) {
       if (queue.size >= WAITING_SHARE * this.#counts.allowed) queue.overflowed(steadyMs())
-      else if (accepted - this.#acceptedByLastStart < ACCEPTED_WINDOWS * queue.window) return this.#schedule()
+      else if (accepted - this.#acceptedByLastStart < ACCEPTED_WINDOWS * queue.window)
+        return this.#schedule()
     }
     this.#acceptedByLastStart = accepted
     queue.advance(steadyMs())

@@ -32,7 +32,9 @@ const WRONG_REQUEST = /_INVALID$|_UNKNOWN$|_TOO_LARGE$|^NOT_A_WRITER$/
 /** The price of reading a request. @param values the number of JSON values in its body and query */
 export function priceOfInput({ about, body, query }: Call, values: number): number {
   const bytes = (body?.text.length ?? 0) + query.length
-  return REQUEST_MS + bytes * BYTE_MS + values * (about.isForOwnedKeys ? ENTRY_VALUE_MS : VALUE_IN_MS)
+  return (
+    REQUEST_MS + bytes * BYTE_MS + values * (about.isForOwnedKeys ? ENTRY_VALUE_MS : VALUE_IN_MS)
+  )
 }
 
 /** The price of decoding a result, and writing it as JSON. */
@@ -53,12 +55,15 @@ export function priceOfUsage({ usage }: { readonly usage?: Usage }): number {
 export function priceOfFailure({ about }: Call, error: unknown): number {
   const steps = error instanceof HalleyError ? error.details.steps : undefined
   if (typeof steps === 'number') return steps * FAILED_STEP_MS
-  return (about.isForOwnedKeys ? REFUSED_ENTRY : EXCEEDED_LIMIT).test(ownCodeOf(error)) ? FAILURE_MS : 0
+  return (about.isForOwnedKeys ? REFUSED_ENTRY : EXCEEDED_LIMIT).test(ownCodeOf(error))
+    ? FAILURE_MS
+    : 0
 }
 
 export function isWrongRequest(error: unknown): boolean {
   // The sandbox checks these two just before the method runs, so they look as if the method had thrown them.
-  if (error instanceof HalleyError && /^(?:ARGUMENTS_INVALID|METHOD_UNKNOWN)$/.test(error.code)) return true
+  if (error instanceof HalleyError && /^(?:ARGUMENTS_INVALID|METHOD_UNKNOWN)$/.test(error.code))
+    return true
   return WRONG_REQUEST.test(ownCodeOf(error))
 }
 

@@ -55,7 +55,9 @@ export class SocketLimits {
     const isVisitor = this.#isVisitor()
     const allowed = isVisitor ? CONNECTIONS.visitorSocket : CONNECTIONS.socket
     if (this.#open.size >= allowed)
-      throw new GatewayError('ROOMS_EXCEEDED', `this client is in ${allowed} rooms already`, { allowed })
+      throw new GatewayError('ROOMS_EXCEEDED', `this client is in ${allowed} rooms already`, {
+        allowed
+      })
     if (isVisitor && !this.#joins.take(steadyMs()))
       throw new HalleyError('BUSY', 'this visitor joins rooms too often', { retryAfterMs: 1_000 })
     this.#open.set(request, bucketOf('connection'))
@@ -68,7 +70,11 @@ export class SocketLimits {
   /** Returns for how many milliseconds the socket should not be read. @param request the join that the message belongs to */
   charge(request: number | undefined, characters: number): number {
     const count = 1 + characters / MESSAGE_CHARACTERS
-    const ownMs = overdraw(this.#open.get(request ?? Number.NaN) ?? this.#strays, 'connection', count)
+    const ownMs = overdraw(
+      this.#open.get(request ?? Number.NaN) ?? this.#strays,
+      'connection',
+      count
+    )
     // What one connection sends beyond its own rate must not slow its neighbours.
     if (ownMs > 0 || !this.#isVisitor()) return ownMs
     const shared = this.#addresses.get(this.#source) ?? bucketOf('address')

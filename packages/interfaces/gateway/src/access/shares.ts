@@ -88,7 +88,8 @@ class Account {
 
   /** Refills `heavy`, more slowly during a penalty, and returns the milliseconds until it is no longer overdrawn. */
   heavyWaitMs(now: Millis): Millis {
-    if (this.heavy.at < this.penaltyUntil) this.heavy.refill(Math.min(now, this.penaltyUntil), SLOWDOWN)
+    if (this.heavy.at < this.penaltyUntil)
+      this.heavy.refill(Math.min(now, this.penaltyUntil), SLOWDOWN)
     const waitMs = waitOf(this.heavy, 'heavy', now)
     return now < this.penaltyUntil ? Math.min(PENALTY_MS, SLOWDOWN * waitMs) : waitMs
   }
@@ -155,7 +156,8 @@ export class Shares {
     const [heavyMs, paidHeavyMs] = [price > HEAVY_MS ? price : 0, paidMs > HEAVY_MS ? paidMs : 0]
     if (heavyMs !== paidHeavyMs) this.#chargeHeavy(account, visitor, heavyMs - paidHeavyMs, now)
     if (heavyMs === 0) {
-      if (this.#hasOthers(visitor, now)) account.light.charge((price - paidMs + paidHeavyMs) * this.#strain)
+      if (this.#hasOthers(visitor, now))
+        account.light.charge((price - paidMs + paidHeavyMs) * this.#strain)
       if (!this.#heavyConnections.has(connection)) this.#lightAt = now
       return
     }
@@ -183,7 +185,12 @@ export class Shares {
     return waitMs
   }
 
-  #remember({ kinds, penaltyUntil }: Account, { kind, inputMs }: Visit, workMs: number, now: Millis): void {
+  #remember(
+    { kinds, penaltyUntil }: Account,
+    { kind, inputMs }: Visit,
+    workMs: number,
+    now: Millis
+  ): void {
     // Large arguments say nothing about the next call of the method, which may be somebody else's.
     if (inputMs > HEAVY_MS) return
     const expected = Math.max(workMs, (kinds.get(kind) ?? 0) * (now < penaltyUntil ? 1 : DECAY))
@@ -204,7 +211,8 @@ export class Shares {
   }
 
   #hurtsOthers(visitor: Visitor, now: Millis): boolean {
-    const withinMs = now < this.#accountOf(visitor, now).penaltyUntil ? PRESENT_IN_PENALTY_MS : PRESENT_MS
+    const withinMs =
+      now < this.#accountOf(visitor, now).penaltyUntil ? PRESENT_IN_PENALTY_MS : PRESENT_MS
     return this.#hasOthers(visitor, now, withinMs) || now - this.#lightAt < withinMs
   }
 

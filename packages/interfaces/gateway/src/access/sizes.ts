@@ -72,7 +72,8 @@ export class ParsedValues {
     quota.add(source, bytes)
     if (quota.admits(source)) return release
     release()
-    const message = 'the values in the requests of this address hold its share of the memory of this node'
+    const message =
+      'the values in the requests of this address hold its share of the memory of this node'
     throw new HalleyError('BUSY', message, { allowed: quota.allowed, retryAfterMs: 100 })
   }
 }

@@ -22,7 +22,8 @@ export const RIGHTS = ['monitor', 'read', 'write', 'operate'] as const
 export type Right = (typeof RIGHTS)[number]
 
 type Grant =
-  { readonly right: Right | 'owned' } | { readonly right: 'call'; readonly classes: readonly string[] }
+  | { readonly right: Right | 'owned' }
+  | { readonly right: 'call'; readonly classes: readonly string[] }
 
 /** Looks up what a token grants. Undefined if the token is unknown. */
 export type Tokens = (token: string) => Grant | undefined
@@ -73,7 +74,8 @@ function parseGrant(text: string): Grant | undefined {
     .exec(text)?.[1]
     ?.split(',')
     .map((name) => name.trim())
-  if (classes !== undefined) return classes.every(isClassName) ? { right: 'call', classes } : undefined
+  if (classes !== undefined)
+    return classes.every(isClassName) ? { right: 'call', classes } : undefined
   const right = ([...RIGHTS, 'owned'] as const).find((one) => one === text.toLowerCase())
   return right && { right }
 }
@@ -109,7 +111,12 @@ export class Credential {
     this.#currentTokens !== undefined && /^(?:call|owned)$/.test(this.grant?.right ?? 'call')
 
   /** TOKEN_INVALID or RIGHT_MISSING, or undefined if the token grants what is needed. */
-  refusal({ right: needed, isForVisitors, isForOwnedKeys, className }: Need): GatewayError | undefined {
+  refusal({
+    right: needed,
+    isForVisitors,
+    isForOwnedKeys,
+    className
+  }: Need): GatewayError | undefined {
     if (needed === 'none' || this.#currentTokens === undefined) return undefined
     const { grant } = this
     if (grant === undefined) return this.invalid()

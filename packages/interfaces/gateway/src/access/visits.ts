@@ -23,7 +23,13 @@ import { type CallResult, HalleyError } from 'halley'
 import type { Answer, Call, State } from '../call.ts'
 import type { MetricTable } from '../monitoring/metrics.ts'
 import { JWT_HEADER } from '../parsing/read-request.ts'
-import { isWrongRequest, priceOfFailure, priceOfInput, priceOfOutput, priceOfUsage } from './prices.ts'
+import {
+  isWrongRequest,
+  priceOfFailure,
+  priceOfInput,
+  priceOfOutput,
+  priceOfUsage
+} from './prices.ts'
 import { type Decision, MAX_WAIT_MS, Shares, type Visit } from './shares.ts'
 
 /** A refusal is delayed by this much for each refusal that the visitor has waiting. Otherwise the visitor would send its next request at once. */
@@ -106,13 +112,17 @@ export class Visits {
   /** Identifies the visitor by the user of its JWT, or else by its address, and notes that it uses the node. Returns `jwt` if its user is not known yet. */
   #arrive(call: Call, inputMs: number): Pick<Ticket, 'visit' | 'jwt'> {
     const { about, params, connection, address, method } = call
-    const jwt = about.isForOwnedKeys || about.isForClass ? undefined : call.headers[JWT_HEADER]?.toString()
+    const jwt =
+      about.isForOwnedKeys || about.isForClass ? undefined : call.headers[JWT_HEADER]?.toString()
     const source = sourceOf(address ?? 'unknown')
     const visitor = (jwt && this.#users.get(sha256(jwt))) || source
     const kind = `${method} ${params[0]} ${about.calls ?? (about.isForVisitors ? params.at(-1) : '')}`
     this.#sampleIfDue()
     this.#shares.seen(visitor, this.#now())
-    return { visit: { visitor, connection, kind, inputMs }, jwt: visitor === source ? jwt : undefined }
+    return {
+      visit: { visitor, connection, kind, inputMs },
+      jwt: visitor === source ? jwt : undefined
+    }
   }
 
   async #visit(call: Call, values: number, run: Run): Promise<Answer> {
@@ -196,8 +206,13 @@ export class Visits {
   async #watch(ticket: Ticket, run: Run): Promise<Answer> {
     const { call } = ticket
     const overdrawn = new AbortController()
-    const answer = await run({ ...call, signal: () => AbortSignal.any([call.signal(), overdrawn.signal]) })
-    return answer.changes ? { ...answer, changes: this.#states(ticket, answer.changes, overdrawn) } : answer
+    const answer = await run({
+      ...call,
+      signal: () => AbortSignal.any([call.signal(), overdrawn.signal])
+    })
+    return answer.changes
+      ? { ...answer, changes: this.#states(ticket, answer.changes, overdrawn) }
+      : answer
   }
 
   async *#states(
@@ -251,7 +266,8 @@ export class Visits {
 
   /** Passes the price of a run to its request. If several requests match, they are charged in turn, as the instance runs them in turn. */
   #meter({ node, address, path, isWatch, ms }: MethodRun): void {
-    const meters = node === this.#node ? this.#meters.get(`${isWatch} ${address} ${path}`) : undefined
+    const meters =
+      node === this.#node ? this.#meters.get(`${isWatch} ${address} ${path}`) : undefined
     const [meter] = meters ?? []
     if (meters === undefined || meter === undefined) return
     meters.delete(meter)
@@ -262,7 +278,9 @@ export class Visits {
   /** The node has accepted the JWT, so its user has a share of its own from now on. */
   #verified(jwt: string | undefined): void {
     if (!jwt) return
-    const { sub } = JSON.parse(new TextDecoder().decode(Buffer.from(jwt.split('.')[1] ?? '', 'base64url')))
+    const { sub } = JSON.parse(
+      new TextDecoder().decode(Buffer.from(jwt.split('.')[1] ?? '', 'base64url'))
+    )
     if (sub !== undefined) this.#users.set(sha256(jwt), `the user ${JSON.stringify(sub)}`)
   }
 

@@ -17,7 +17,8 @@ export function decodeBodies(app: FastifyInstance): void {
   app.addHook('onRequest', ({ headers, routeOptions }, _, done) => {
     const [given = '', ...parameters] = headers['content-type']?.split(';') ?? []
     const assumed = routeOptions.config.about?.assumedType
-    const type = assumed === undefined || Object.hasOwn(TYPES, given.trim().toLowerCase()) ? given : assumed
+    const type =
+      assumed === undefined || Object.hasOwn(TYPES, given.trim().toLowerCase()) ? given : assumed
     if (parameters.length > 0 || type !== given) {
       const [, charset] = /charset\s*=\s*["']?([^"';\s]+)/i.exec(parameters.join(';')) ?? []
       headers['content-type'] = charset === undefined ? type : `${type}; charset=${charset}`
@@ -42,7 +43,11 @@ export function bodyOf(headers: IncomingHttpHeaders, bytes: Buffer | null): Body
       'the body is not UTF-8; send it in UTF-8, as PowerShell does if Content-Type says charset=utf-8'
     )
   // A route that expects JSON parses the text whatever its type. So the values of "code" are counted too, if it begins like JSON.
-  return { type: kind, text, values: kind === 'code' && !/^\s*[[{]/.test(text) ? 0 : outlineOf(text).values }
+  return {
+    type: kind,
+    text,
+    values: kind === 'code' && !/^\s*[[{]/.test(text) ? 0 : outlineOf(text).values
+  }
 }
 
 /** ASCII is a subset of UTF-8. */
@@ -53,7 +58,9 @@ function kindOf(headers: IncomingHttpHeaders): Body['type'] {
     return 'json'
   const encoding = headers['content-encoding'] ?? 'identity'
   if (encoding.toLowerCase() !== 'identity')
-    throw unsupported(`the body has the Content-Encoding ${encoding.slice(0, 40)}; send it without one`)
+    throw unsupported(
+      `the body has the Content-Encoding ${encoding.slice(0, 40)}; send it without one`
+    )
   const charset = headers['content-type']?.split('charset=')[1] ?? 'utf-8'
   if (!UTF8_CHARSET.test(charset))
     throw unsupported(`the body is in ${charset.slice(0, 40)}; send it in UTF-8`)

@@ -66,9 +66,12 @@ async function* formatEvents(
 ): AsyncGenerator<string, void, void> {
   // The jitter keeps the clients of a stopped node from reconnecting all at once.
   const retry = `retry: ${Math.round(GATEWAY_LIMITS.retryMs * (1 + Math.random()))}\n\n`
-  yield first.error === undefined && first.tag === last ? retry : retry + formatEvent(first, onFault)
+  yield first.error === undefined && first.tag === last
+    ? retry
+    : retry + formatEvent(first, onFault)
   try {
-    for await (const change of changes) yield change === undefined ? ':\n\n' : formatEvent(change, onFault)
+    for await (const change of changes)
+      yield change === undefined ? ':\n\n' : formatEvent(change, onFault)
   } catch (error) {
     // The status has been sent, so the last event says why the watch ends, such as an expired JWT.
     yield formatEvent({ error: error as Error }, onFault)

@@ -161,13 +161,19 @@ function finishAnswers(app: FastifyInstance, { connections, metrics, isStopping 
     // An idle keep-alive connection would delay the shutdown until it times out.
     if (isStopping()) reply.header('connection', 'close')
     const seconds = defaultRetryAfter(reply.statusCode)
-    if (seconds !== undefined && !reply.hasHeader('retry-after')) reply.header('retry-after', seconds)
+    if (seconds !== undefined && !reply.hasHeader('retry-after'))
+      reply.header('retry-after', seconds)
     done()
   })
   app.addHook('onResponse', ({ routeOptions, method }, reply, done) => {
     // A watch lasts as long as its client wants, so its duration means nothing.
     if (reply.getHeader('content-type') !== EVENT_STREAM)
-      metrics.answered(routeOptions.url ?? 'unknown', method, reply.statusCode, reply.elapsedTime / 1_000)
+      metrics.answered(
+        routeOptions.url ?? 'unknown',
+        method,
+        reply.statusCode,
+        reply.elapsedTime / 1_000
+      )
     done()
   })
 }

@@ -152,7 +152,11 @@ export class Outbox {
 }
 
 /** Sends the error and closes the connection. Further input is discarded before `ws` can buffer it. */
-export function closeWithError(socket: WebSocket, transport: Socket, { status, body }: ErrorAnswer): void {
+export function closeWithError(
+  socket: WebSocket,
+  transport: Socket,
+  { status, body }: ErrorAnswer
+): void {
   socket.send(JSON.stringify({ status, body }))
   socket.close(1008, body.error.code)
   transport.removeAllListeners('data').on('data', () => {})

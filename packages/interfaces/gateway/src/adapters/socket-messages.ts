@@ -90,7 +90,9 @@ export function readHeaders(
 ): Record<string, string> {
   let names = HEADER_NAMES.get(about)
   if (names === undefined) {
-    names = new Set([...Object.keys(about.headers ?? {}), 'X-Request-Id'].map((name) => name.toLowerCase()))
+    names = new Set(
+      [...Object.keys(about.headers ?? {}), 'X-Request-Id'].map((name) => name.toLowerCase())
+    )
     HEADER_NAMES.set(about, names)
   }
   const headers: Record<string, string> = {}

@@ -10,7 +10,14 @@
 // Most of a room's cost is writing to its sockets. So an update is encoded once for all its listeners, and the updates of a few
 // milliseconds go to a socket in one write.
 import { steadyMs } from '@halley/clock'
-import { boxedFromJson, isPlainObject, type ModelError, toJson, toPlainJson, type Value } from '@halley/model'
+import {
+  boxedFromJson,
+  isPlainObject,
+  type ModelError,
+  toJson,
+  toPlainJson,
+  type Value
+} from '@halley/model'
 import { HalleyError, type RoomConnection, type RoomUpdate } from 'halley'
 import { addressLimits, type SocketLimits } from '../access/room-limits.ts'
 import { bodyTooLarge } from '../access/sizes.ts'
@@ -156,7 +163,8 @@ class Member {
     this.#shown = shown
     this.connection = open((update) => this.#hear(update))
     if (signal.aborted) this.leave('left')
-    else signal.addEventListener('abort', () => this.leave(this.connection.hasGrace ? 'lost' : 'left'))
+    else
+      signal.addEventListener('abort', () => this.leave(this.connection.hasGrace ? 'lost' : 'left'))
   }
 
   /** Calls a method, and flushes the room's events first, so that those of the call arrive before its answer if the node has them by then. */
@@ -195,7 +203,9 @@ class Member {
   flush(): void {
     const { outbox } = this.#socket
     if (this.#unsent === '') return
-    outbox.sendText(`{"id":${this.#request},"status":200,"more":true,"body":{"updates":[${this.#unsent}]}}`)
+    outbox.sendText(
+      `{"id":${this.#request},"status":200,"more":true,"body":{"updates":[${this.#unsent}]}}`
+    )
     this.#unsent = ''
     if (this.#isPaused || outbox.unreadBytes <= GATEWAY_LIMITS.roomUnreadBytes) return
     this.#isPaused = true
@@ -208,7 +218,8 @@ class Member {
 
   #emit(json: unknown): void {
     const { method, args = [], undefined: absent = [] } = isPlainObject(json) ? json : {}
-    if (typeof method !== 'string' || !Array.isArray(args) || !Array.isArray(absent)) throw wrongMessage()
+    if (typeof method !== 'string' || !Array.isArray(args) || !Array.isArray(absent))
+      throw wrongMessage()
     checkCallable(method)
     const values = boxedFromJson(args) as (Value | undefined)[]
     for (const index of absent)
@@ -258,7 +269,8 @@ class Member {
 
 /** The error of a failed join. It has the `reason` in its details: a method can throw any code, so only that tells the client whether to join again. */
 function refusalOf(error: Error | undefined, reason: Left['reason']): Error {
-  if (error === undefined) return new HalleyError('NOT_JOINED', 'the join was abandoned', { reason })
+  if (error === undefined)
+    return new HalleyError('NOT_JOINED', 'the join was abandoned', { reason })
   if (!(error instanceof HalleyError)) return error
   return new HalleyError(error.code, error.message, { ...error.details, reason })
 }

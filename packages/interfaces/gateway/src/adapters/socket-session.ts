@@ -118,7 +118,13 @@ export class Session {
   #pauses = 0
 
   /** @param transport the TCP or TLS socket under the WebSocket */
-  constructor(socket: WebSocket, transport: Socket, opening: Opening, endpoint: Endpoint, shared: Shared) {
+  constructor(
+    socket: WebSocket,
+    transport: Socket,
+    opening: Opening,
+    endpoint: Endpoint,
+    shared: Shared
+  ) {
     const { connections } = endpoint
     const { rooms } = shared
     const connection = connections.of(transport)
@@ -214,7 +220,10 @@ export class Session {
         pending.mayHaveActed = !isLasting
         answer = await match.route.answer(call)
         if (answer.content !== undefined)
-          throw new GatewayError('ROUTE_UNKNOWN', 'a WebSocket carries no files; ask for this one by HTTP')
+          throw new GatewayError(
+            'ROUTE_UNKNOWN',
+            'a WebSocket carries no files; ask for this one by HTTP'
+          )
         if (answer.changes !== undefined) await this.#stream(pending, answer.changes, call)
         else if (answer.rest !== undefined) answer = await answer.rest
       }
@@ -228,7 +237,12 @@ export class Session {
       const seconds = (this.#connection.lastMs - startMs) / 1_000
       // A watch or a join lasts as long as its client wants, so its duration means nothing.
       if (!isLasting)
-        metrics.answered(match?.route.path ?? 'unknown', match ? method : 'unknown', status, seconds)
+        metrics.answered(
+          match?.route.path ?? 'unknown',
+          match ? method : 'unknown',
+          status,
+          seconds
+        )
       this.#outbox.send({ id, status, headers, body })
     }
     this.#closeIfDue()
@@ -254,7 +268,9 @@ export class Session {
     if (endpoint.isStopping()) return
     const allowed = GATEWAY_LIMITS.socketRequests
     if (this.#inFlight.size - this.#watches > allowed)
-      throw new HalleyError('BUSY', `${allowed} requests are in flight on this connection`, { allowed })
+      throw new HalleyError('BUSY', `${allowed} requests are in flight on this connection`, {
+        allowed
+      })
     endpoint.connections.checkMemory(this.#connection)
     if (route === undefined) throw endpoint.routes.missing(method, path)
     const { right, isOnSockets } = route.about
@@ -319,7 +335,8 @@ export class Session {
       let answer: Answer
       if (change.error === undefined) {
         const { tag, body } = change
-        answer = tag === known ? { status: 304 } : { status: 200, headers: { 'last-event-id': tag }, body }
+        answer =
+          tag === known ? { status: 304 } : { status: 200, headers: { 'last-event-id': tag }, body }
         known = undefined
       } else {
         const { status, body } = this.#endpoint.failed(change.error)
@@ -366,7 +383,9 @@ export class Session {
     for (const pending of this.#inFlight.values()) {
       const refusal = pending.isCancelled ? undefined : credential.refusal(pending.needs)
       if (refusal === undefined) continue
-      const { status, body } = pending.mayHaveActed ? withUnknownOutcome(failed(refusal)) : failed(refusal)
+      const { status, body } = pending.mayHaveActed
+        ? withUnknownOutcome(failed(refusal))
+        : failed(refusal)
       this.#outbox.send({ id: pending.id, status, body })
       this.#rooms.expire(pending.id)
       pending.cancel()
@@ -383,7 +402,9 @@ export class Session {
     const { connections } = this.#endpoint
     const isTrusted = connections.isTrusted(this.#connection)
     // A read that completes a message releases the charge. Pongs belong to no message, and a client that only watches sends nothing else.
-    const arriving = this.#hasMessage ? 0 : Math.max(0, this.#arrivingBytes + bytes - this.#pongBytes)
+    const arriving = this.#hasMessage
+      ? 0
+      : Math.max(0, this.#arrivingBytes + bytes - this.#pongBytes)
     // Without a token the bytes keep adding up, towards the limit for strangers.
     const change = isTrusted ? arriving - this.#arrivingBytes : bytes
     if (isTrusted && !this.#hasMessage) {
@@ -407,7 +428,8 @@ export class Session {
   /** Closes an idle connection. A busy one is pinged, and cut off if the client has not responded by the next check. */
   check(nowMs: number): void {
     if (this.#inFlight.size === 0) {
-      if (nowMs - this.#connection.lastMs > GATEWAY_LIMITS.keepAliveMs) this.#outbox.close(1000, 'idle')
+      if (nowMs - this.#connection.lastMs > GATEWAY_LIMITS.keepAliveMs)
+        this.#outbox.close(1000, 'idle')
     } else if (this.#isAlive) {
       this.#isAlive = false
       this.#socket.ping()

@@ -92,10 +92,15 @@ export class Sockets {
     reply.raw.detachSocket(raw.socket)
     const { connections } = this.#endpoint
     const connection = connections.of(raw.socket)
-    this.#server.handleUpgrade(raw, raw.socket, this.#heads.get(raw) ?? Buffer.alloc(0), (socket) => {
-      // After an error, such as an oversized message, `ws` tells the client and closes the connection.
-      socket.on('error', (error) => connections.report(connection, error))
-      use(socket, raw.socket)
-    })
+    this.#server.handleUpgrade(
+      raw,
+      raw.socket,
+      this.#heads.get(raw) ?? Buffer.alloc(0),
+      (socket) => {
+        // After an error, such as an oversized message, `ws` tells the client and closes the connection.
+        socket.on('error', (error) => connections.report(connection, error))
+        use(socket, raw.socket)
+      }
+    )
   }
 }

@@ -124,7 +124,8 @@ export class Connections {
 
   /** Closes a connection to enforce a limit. */
   drop(connection: Connection, why: string): void {
-    if (!connection.isClosed) this.#options.drops.add(`closed a connection from ${connection.source}: ${why}`)
+    if (!connection.isClosed)
+      this.#options.drops.add(`closed a connection from ${connection.source}: ${why}`)
     this.close(connection)
   }
 
@@ -179,7 +180,10 @@ export class Connections {
     // With a difference of only one, two sources would keep taking the slot from each other.
     if (largest.size > this.#inSlots.countOf(connection.source) + 1) {
       const leastBusy = maxBy(largest, ({ requests }) => -requests) as Connection
-      this.drop(leastBusy, `it has ${largest.size} of ${allowed} connections, and another address needs one`)
+      this.drop(
+        leastBusy,
+        `it has ${largest.size} of ${allowed} connections, and another address needs one`
+      )
       this.takeSlotIfFree(connection)
       return
     }
@@ -200,7 +204,8 @@ export class Connections {
       const idle = maxBy(this.#all, ({ hasSlot, requests, lastMs }) =>
         hasSlot && requests === 0 ? -lastMs : Number.NEGATIVE_INFINITY
       ) as Connection
-      if (!idle.hasSlot || idle.requests > 0 || steadyMs() - idle.lastMs < GATEWAY_LIMITS.idleMs) return false
+      if (!idle.hasSlot || idle.requests > 0 || steadyMs() - idle.lastMs < GATEWAY_LIMITS.idleMs)
+        return false
       this.close(idle)
     }
     this.#lobby.delete(connection.source, connection)
@@ -219,7 +224,9 @@ export class Connections {
     memory.add(connection.source, bytes)
     while (bytes > 0 && memory.isExceeded) {
       const [source] = maxBy(memory.held, ([, held]) => held) ?? []
-      const largest = maxBy(this.#all, (each) => (each.source === source ? each.bytes : 0)) as Connection
+      const largest = maxBy(this.#all, (each) =>
+        each.source === source ? each.bytes : 0
+      ) as Connection
       this.drop(largest, 'its requests and unread answers hold more than its share of the memory')
     }
   }
@@ -267,7 +274,10 @@ export class Connections {
     if (needsToken) this.#strangers.add(connection)
     else if (this.#hasFreeSlot()) this.takeSlotIfFree(connection)
     if (!hasDescriptorsFor('client'))
-      return this.drop(connection, 'file descriptors are running short; raise their limit (ulimit -n)')
+      return this.drop(
+        connection,
+        'file descriptors are running short; raise their limit (ulimit -n)'
+      )
     if (this.#lobby.size <= GATEWAY_LIMITS.lobby) return
     const [oldest] = this.#lobby.largest()
     counts.refused++
@@ -289,7 +299,10 @@ export class Connections {
     server.on('connection', (tcp: Socket) => {
       const [endpoints, connection] = [endpointsOf(tcp), this.of(tcp)]
       handshakes.set(endpoints, connection)
-      tcp.once('close', () => handshakes.get(endpoints) === connection && handshakes.delete(endpoints))
+      tcp.once(
+        'close',
+        () => handshakes.get(endpoints) === connection && handshakes.delete(endpoints)
+      )
     })
     server.prependListener('secureConnection', (socket) => {
       const connection = handshakes.get(endpointsOf(socket))
@@ -299,7 +312,10 @@ export class Connections {
     })
     // By now the socket is closed, and may have lost its endpoints.
     server.prependListener('tlsClientError', (error, socket) => {
-      this.report(handshakes.get(endpointsOf(socket)) ?? { source: sourceAt(), isClosed: false }, error)
+      this.report(
+        handshakes.get(endpointsOf(socket)) ?? { source: sourceAt(), isClosed: false },
+        error
+      )
     })
   }
 

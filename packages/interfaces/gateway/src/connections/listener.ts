@@ -7,7 +7,13 @@
 import cluster from 'node:cluster'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
-import { type AddressInfo, createServer, type ListenOptions, type Server, type Socket } from 'node:net'
+import {
+  type AddressInfo,
+  createServer,
+  type ListenOptions,
+  type Server,
+  type Socket
+} from 'node:net'
 import { Server as TlsServer } from 'node:tls'
 import type { KernelQueue } from '@halley/clock'
 import type { FastifyInstance } from 'fastify'
@@ -50,11 +56,14 @@ export class Listener {
     try {
       await this.#app.ready()
       // For `localhost`, fastify would start a second server for the other address family, with none of the gateway's limits.
-      const [first, ...others] = address.host === 'localhost' ? await lookup(address.host, { all: true }) : []
+      const [first, ...others] =
+        address.host === 'localhost' ? await lookup(address.host, { all: true }) : []
       const own = { host: first?.address ?? address.host, port: address.port }
       await this.#bind(own)
       // A failure is ignored: `localhost` may resolve to ::1 without IPv6.
-      await Promise.allSettled(others.map(({ address: host }) => once(this.#open({ host }), 'listening')))
+      await Promise.allSettled(
+        others.map(({ address: host }) => once(this.#open({ host }), 'listening'))
+      )
     } catch (error) {
       throw listenError(error as Error, address)
     }
@@ -95,7 +104,8 @@ export class Listener {
   #spread(): void {
     this.#canSpread = false
     const { address: host } = this.#app.server.address() as AddressInfo
-    for (let count = 0; count < MORE_SOCKETS; count++) this.#open({ host, reusePort: true, backlog: BACKLOG })
+    for (let count = 0; count < MORE_SOCKETS; count++)
+      this.#open({ host, reusePort: true, backlog: BACKLOG })
   }
 
   /** Opens another socket with the server's port, and passes its connections to the server. */
@@ -103,10 +113,13 @@ export class Listener {
     const { server } = this.#app
     const { port } = server.address() as AddressInfo
     // These are the options with which Node.js creates its HTTP and HTTPS servers.
-    const other = createServer({ noDelay: true, allowHalfOpen: !(server instanceof TlsServer) }, (socket) => {
-      this.#acceptedBy.set(socket, other)
-      server.emit('connection', socket)
-    })
+    const other = createServer(
+      { noDelay: true, allowHalfOpen: !(server instanceof TlsServer) },
+      (socket) => {
+        this.#acceptedBy.set(socket, other)
+        server.emit('connection', socket)
+      }
+    )
     this.#others.push(other)
     // The server's errors are logged, which a missing address family does not deserve.
     other.on('error', (error) => {
@@ -143,7 +156,17 @@ async function checkFree(address: Address): Promise<Address> {
 function listenError(error: NodeJS.ErrnoException, { host, port }: Address): GatewayError {
   const address = `${host}:${port}`
   if (error.code === 'EADDRINUSE')
-    return new GatewayError('PORT_IN_USE', `the HTTP address ${address} is in use`, { address }, error)
+    return new GatewayError(
+      'PORT_IN_USE',
+      `the HTTP address ${address} is in use`,
+      { address },
+      error
+    )
   const why = error.code === 'EACCES' ? 'no permission' : error.message
-  return new GatewayError('LISTEN_FAILED', `cannot serve HTTP on ${address}: ${why}`, { address }, error)
+  return new GatewayError(
+    'LISTEN_FAILED',
+    `cannot serve HTTP on ${address}: ${why}`,
+    { address },
+    error
+  )
 }

@@ -28,7 +28,11 @@ function trackResponses(connection: Connection, socket: Socket): Set<ServerRespo
   return responses
 }
 
-export function serveInOrder(app: FastifyInstance, connections: Connections, serve: RequestListener): void {
+export function serveInOrder(
+  app: FastifyInstance,
+  connections: Connections,
+  serve: RequestListener
+): void {
   const begin = (connection: Connection, request: IncomingMessage, response: ServerResponse) => {
     try {
       if (!connection.isClosed) serve(request, response)
@@ -51,12 +55,18 @@ export function serveInOrder(app: FastifyInstance, connections: Connections, ser
     // A response gets its socket once the earlier responses have been sent.
     if (response.socket !== null) return begin(connection, request, response)
     const { socketRequests, strangerBytes } = GATEWAY_LIMITS
-    const allowed = connections.isTrusted(connection) ? socketRequests : strangerBytes / REQUEST_BYTES
+    const allowed = connections.isTrusted(connection)
+      ? socketRequests
+      : strangerBytes / REQUEST_BYTES
     if (connection.requests > allowed)
-      return connections.drop(connection, `it sent more than ${allowed} requests without waiting for answers`)
+      return connections.drop(
+        connection,
+        `it sent more than ${allowed} requests without waiting for answers`
+      )
     const bytes = [request.url ?? '', ...request.rawHeaders].reduce(
       (sum, { length }) => sum + length,
-      REQUEST_BYTES + Math.min(Number(request.headers['content-length'] ?? 0), request.readableHighWaterMark)
+      REQUEST_BYTES +
+        Math.min(Number(request.headers['content-length'] ?? 0), request.readableHighWaterMark)
     )
     connections.hold(connection, bytes)
     response.once('socket', () => {

@@ -32,8 +32,13 @@ export function chargeMemory(app: FastifyInstance, connections: Connections): vo
   })
 }
 
-export const CONNECTION_METRICS: MetricTable<Pick<ConnectionOptions, 'counts' | 'errors' | 'drops'>> = {
-  halley_http_connections: { help: 'open HTTP connections', read: ({ counts }) => counts.connections },
+export const CONNECTION_METRICS: MetricTable<
+  Pick<ConnectionOptions, 'counts' | 'errors' | 'drops'>
+> = {
+  halley_http_connections: {
+    help: 'open HTTP connections',
+    read: ({ counts }) => counts.connections
+  },
   halley_http_connections_allowed: {
     help: 'HTTP connections that may be open at once (`--http-connections`)',
     read: ({ counts }) => counts.allowed

@@ -70,7 +70,8 @@ export function answerClientErrors(
     // A socket whose TLS handshake failed has no Connection.
     const connection: Connection | undefined = connections.of(socket)
     if (connection === undefined) return void socket.destroy()
-    const fromParser = error.code?.startsWith('HPE_') === true || error.code === 'ERR_HTTP_REQUEST_TIMEOUT'
+    const fromParser =
+      error.code?.startsWith('HPE_') === true || error.code === 'ERR_HTTP_REQUEST_TIMEOUT'
     // A connection gets one such answer. Later input is discarded.
     if (connection.isDraining) {
       if (!fromParser || socket.readableEnded) connections.close(connection)

@@ -42,13 +42,19 @@ export class Strangers<Connection extends Stranger> {
 
   add(connection: Connection): void {
     const allowance = connection.tcp.bytesRead + GATEWAY_LIMITS.strangerBytes
-    this.#accounts.set(connection, { waitedMs: 0, allowance, reserved: 0, source: connection.source })
+    this.#accounts.set(connection, {
+      waitedMs: 0,
+      allowance,
+      reserved: 0,
+      source: connection.source
+    })
     this.#polling ??= setInterval(() => this.#poll(), GATEWAY_LIMITS.strangerPollMs).unref()
   }
 
   /** Measures the connection after each read. Call this after the HTTP server has taken the socket, so that a token is seen first. */
   listen(connection: Connection, socket: Socket): void {
-    const measure = () => (this.has(connection) ? this.#measure(connection) : socket.off('data', measure))
+    const measure = () =>
+      this.has(connection) ? this.#measure(connection) : socket.off('data', measure)
     if (this.has(connection)) socket.on('data', measure)
   }
 

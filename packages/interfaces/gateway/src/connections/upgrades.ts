@@ -9,7 +9,9 @@ export const SOCKET_PATH = '/v1/socket'
  */
 export function asksForSocket({ method, url, headers }: IncomingMessage): boolean {
   return (
-    method === 'GET' && url?.split('?', 1)[0] === SOCKET_PATH && /^websocket$/i.test(headers.upgrade ?? '')
+    method === 'GET' &&
+    url?.split('?', 1)[0] === SOCKET_PATH &&
+    /^websocket$/i.test(headers.upgrade ?? '')
   )
 }
 

@@ -45,7 +45,10 @@ export function kindOf({ code, method }: ErrorDetails & { readonly code: string 
     : 'METHOD_THREW'
 }
 
-function errorHeaders(error: { readonly code: string }, { retryAfterMs }: ErrorDetails): Answer['headers'] {
+function errorHeaders(
+  error: { readonly code: string },
+  { retryAfterMs }: ErrorDetails
+): Answer['headers'] {
   if (error.code === 'TOKEN_INVALID') return { 'www-authenticate': 'Bearer realm="halley"' }
   if (error instanceof ObjectNotFound && error.read !== undefined) return versionHeaders(error.read)
   return typeof retryAfterMs === 'number'
@@ -55,7 +58,11 @@ function errorHeaders(error: { readonly code: string }, { retryAfterMs }: ErrorD
 
 /** Passes Halley's own errors, and translates those of fastify and of Node's HTTP parser, both of which identify them by `code`. */
 function knownError(thrown: unknown): HalleyError | GatewayError | ModelError | undefined {
-  if (thrown instanceof HalleyError || thrown instanceof GatewayError || thrown instanceof ModelError)
+  if (
+    thrown instanceof HalleyError ||
+    thrown instanceof GatewayError ||
+    thrown instanceof ModelError
+  )
     return thrown
   const { code, statusCode } = thrown as { code?: unknown; statusCode?: unknown }
   switch (code) {
@@ -81,7 +88,8 @@ function knownError(thrown: unknown): HalleyError | GatewayError | ModelError | 
   }
   if (typeof code !== 'string') return undefined
   const { message } = thrown as Error
-  if (code.startsWith('HPE_')) return new GatewayError('HTTP_INVALID', `this is not HTTP/1.1: ${message}`)
+  if (code.startsWith('HPE_'))
+    return new GatewayError('HTTP_INVALID', `this is not HTTP/1.1: ${message}`)
   if (code.startsWith('FST_ERR_') && Number(statusCode) < 500)
     return new GatewayError('HTTP_INVALID', message)
   return undefined

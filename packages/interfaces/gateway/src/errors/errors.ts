@@ -14,7 +14,8 @@ export const GATEWAY_ERRORS = {
     advice: 'Ask a node that was started with `--tracker` or `--bittorrent`.'
   },
   HOST_FOREIGN: {
-    means: 'the Host header names neither this machine nor a name given with `--http-host`; details: host',
+    means:
+      'the Host header names neither this machine nor a name given with `--http-host`; details: host',
     advice:
       'Use the node’s IP address, or start it with `--tokens`, or with `--http-host` and that name. This also applies behind a proxy. The node checks `Host` and `X-Forwarded-Host`, and also accepts IP addresses and names without a dot there.'
   },
@@ -70,7 +71,8 @@ export const GATEWAY_ERRORS = {
     advice: 'Use a shorter key, such as a hash of the long one.'
   },
   HEADERS_TOO_LARGE: {
-    means: 'the request line and the headers are larger than the limit; details: allowed (bytes together)',
+    means:
+      'the request line and the headers are larger than the limit; details: allowed (bytes together)',
     advice: 'Send a smaller payload in the query.'
   },
   REQUEST_SLOW: {
@@ -78,7 +80,8 @@ export const GATEWAY_ERRORS = {
     advice: 'Try again over a better connection.'
   },
   HTTP_INVALID: {
-    means: 'the bytes on the connection are not valid HTTP/1.1, such as a request with two `Host` headers',
+    means:
+      'the bytes on the connection are not valid HTTP/1.1, such as a request with two `Host` headers',
     advice: 'Use HTTP/1.1, with TLS only if the node has a certificate.'
   },
   CODING_UNSUPPORTED: {
@@ -94,7 +97,8 @@ export const GATEWAY_ERRORS = {
     advice: 'Choose another address with `--http`; port 0 picks a free one.'
   },
   TOKENS_INVALID: {
-    means: 'the file of `--tokens` cannot be read, or has a line without a scope and a token; details: file',
+    means:
+      'the file of `--tokens` cannot be read, or has a line without a scope and a token; details: file',
     advice: 'Write a scope and a token on each line, such as `read 2c26b46b68ffc68f`.'
   },
   PAGE_OPTIONS_INVALID: {

@@ -16,7 +16,11 @@ type LibraryCode =
 
 /** Codes for a gateway that fails to start. They never appear in an HTTP answer. */
 type StartCode =
-  'PORT_IN_USE' | 'LISTEN_FAILED' | 'TOKENS_INVALID' | 'CERTIFICATE_INVALID' | 'PAGE_OPTIONS_INVALID'
+  | 'PORT_IN_USE'
+  | 'LISTEN_FAILED'
+  | 'TOKENS_INVALID'
+  | 'CERTIFICATE_INVALID'
+  | 'PAGE_OPTIONS_INVALID'
 
 export const STATUSES = {
   // The request is malformed.

@@ -3,7 +3,9 @@
 import { createHistogram } from 'node:perf_hooks'
 
 /** In seconds. */
-export type LagSummary = Readonly<Record<'min' | 'max' | 'mean' | 'stddev' | 'p50' | 'p90' | 'p99', number>>
+export type LagSummary = Readonly<
+  Record<'min' | 'max' | 'mean' | 'stddev' | 'p50' | 'p90' | 'p99', number>
+>
 
 export class Lag {
   readonly #micros = createHistogram()

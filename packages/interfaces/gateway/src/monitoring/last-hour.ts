@@ -97,7 +97,9 @@ export class LastHour {
   /** One list of samples for each metric. */
   columns(): Readonly<Record<string, readonly (number | null)[]>> {
     const names = Object.keys(COLUMNS) as (keyof Sample)[]
-    return Object.fromEntries(names.map((name) => [name, this.#samples.map((sample) => sample[name])]))
+    return Object.fromEntries(
+      names.map((name) => [name, this.#samples.map((sample) => sample[name])])
+    )
   }
 
   /** A latency percentile, as the upper bound of its bucket. @param share 0.99 for p99 */

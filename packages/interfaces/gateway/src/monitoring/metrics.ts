@@ -52,7 +52,10 @@ const STATE: MetricTable<Status> = {
     help: 'nodes and connections that this node refused to relay, because of `--relay` or because it cannot be dialled itself',
     read: ({ reach }) => reach?.relaying.refused ?? 0
   },
-  halley_records: { help: 'copies of always-writable objects at this node', read: ({ records }) => records },
+  halley_records: {
+    help: 'copies of always-writable objects at this node',
+    read: ({ records }) => records
+  },
   halley_objects_short: {
     help: 'always-writable objects that have fewer copies than they should, as counted last. All nodes count the same objects, so take the maximum',
     read: ({ copies }) => copies?.short.reduce((sum, count) => sum + count, 0) ?? 0
@@ -127,7 +130,10 @@ const WORK: MetricTable<Status> = {
     label: 'kind',
     read: ({ outbox }) => ({ ...outbox?.failed })
   },
-  halley_uptime_seconds: { help: 'time since the node started', read: ({ uptimeMs }) => uptimeMs / 1_000 },
+  halley_uptime_seconds: {
+    help: 'time since the node started',
+    read: ({ uptimeMs }) => uptimeMs / 1_000
+  },
   halley_load: {
     help: 'operations in flight, by kind: reads and writes that this node coordinates, requests on their way to a coordinator (routes), questions to other nodes, events of objects (turns); also the hints that it keeps, clients that wait for changes (watchers), and those that have joined rooms here (roomConnections)',
     label: 'kind',
@@ -268,7 +274,10 @@ export class Metrics {
       'halley_part_duration_seconds',
       'time that a part of requests took: a commit to the disk, the answer of another node (peer) to a read, a write or a request for an always-writable object, the run of a handler',
       TIMING_BOUNDS,
-      () => node.timings().map(({ part, operation, ...rest }) => ({ labels: { part, operation }, ...rest }))
+      () =>
+        node
+          .timings()
+          .map(({ part, operation, ...rest }) => ({ labels: { part, operation }, ...rest }))
     )
     this.#errors = new Counter({
       name: 'halley_http_errors_total',
@@ -311,10 +320,17 @@ export class Metrics {
 
   addExternal(metrics: readonly ExternalMetric[]): void {
     for (const { name, kind, help, read } of metrics)
-      this.#register(kind === 'gauge' ? `halley_${name}` : `halley_${name}_total`, kind, { help, read })
+      this.#register(kind === 'gauge' ? `halley_${name}` : `halley_${name}_total`, kind, {
+        help,
+        read
+      })
   }
 
-  #register(name: string, kind: ExternalMetric['kind'], { help, label = '', read }: Reading<void>): void {
+  #register(
+    name: string,
+    kind: ExternalMetric['kind'],
+    { help, label = '', read }: Reading<void>
+  ): void {
     const options = { name, help, labelNames: label ? [label] : [], registers: [this.#registry] }
     function collectGauge(this: Gauge): void {
       const value = read()
@@ -333,7 +349,11 @@ export class Metrics {
 // The node cannot determine its own commit, so the build passes it in the environment.
 function addBuildInfo(registry: Registry): void {
   const { HALLEY_COMMIT: commit = '' } = process.env
-  const labels = { version: manifest.version, node_version: process.versions.node, ...(commit && { commit }) }
+  const labels = {
+    version: manifest.version,
+    node_version: process.versions.node,
+    ...(commit && { commit })
+  }
   new Gauge({
     name: 'halley_build_info',
     help: 'always 1; the labels are the version of Halley, that of Node.js, and the commit, if HALLEY_COMMIT is set in the environment',

@@ -63,7 +63,11 @@ export class Warnings {
     const all = [
       ...this.#own,
       ...reported('tokens-invalid', this.#tokens?.problem, 'Correct the file of tokens'),
-      ...reported('certificate-invalid', this.#certificate?.problem, 'Correct the files of the certificate'),
+      ...reported(
+        'certificate-invalid',
+        this.#certificate?.problem,
+        'Correct the files of the certificate'
+      ),
       ...reported(
         'backup-overdue',
         this.backups().warning,
@@ -117,7 +121,11 @@ function expiryWarning(certificate: Certificate | undefined): Warning | undefine
   if (leftMs > GATEWAY_LIMITS.expiryWarningMs) return undefined
   const at = `${new Date(certificate.expiresAt).toISOString().slice(0, 16).replace('T', ' ')} UTC`
   const message = `the TLS certificate ${leftMs > 0 ? 'expires' : 'expired'} on ${at}`
-  return advised('certificate-expiring', message, 'replace the file of --tls-cert, which needs no restart')
+  return advised(
+    'certificate-expiring',
+    message,
+    'replace the file of --tls-cert, which needs no restart'
+  )
 }
 
 export const BACKUP_METRICS: MetricTable<BackupState> = {

@@ -46,9 +46,14 @@ export async function answerPage(
   if (found !== undefined) return fileAnswer(site, found, headers)
   // Relative links of a folder's page need the slash. The address is relative too, so it holds behind a proxy, and names no other site.
   if (page.find(`${path}/index.html`) !== undefined)
-    return { status: 308, headers: { location: `./${encoded.split('/').at(-1)}/${query && `?${query}`}` } }
+    return {
+      status: 308,
+      headers: { location: `./${encoded.split('/').at(-1)}/${query && `?${query}`}` }
+    }
   const earlier = isKeptForTabs(path) ? await site.findInOtherPages(path, headers.host) : undefined
-  return earlier === undefined ? fallback(site, page, path, headers) : fileAnswer(site, earlier, headers)
+  return earlier === undefined
+    ? fallback(site, page, path, headers)
+    : fileAnswer(site, earlier, headers)
 }
 
 /**
@@ -67,7 +72,12 @@ function isKeptForTabs(path: string): boolean {
  * The answer for a path without a file. A page with a `404.html` has a file for each of its addresses, so it gets that. Any other page is taken
  * to route in the browser, and gets `200.html` or `index.html`.
  */
-async function fallback(site: Site, page: Page, path: string, headers: IncomingHttpHeaders): Promise<Answer> {
+async function fallback(
+  site: Site,
+  page: Page,
+  path: string,
+  headers: IncomingHttpHeaders
+): Promise<Answer> {
   const standIn = (name: string) => page.standIn(name, path, headers.host)
   const [notFound, shell] = [standIn('404.html'), standIn('200.html') ?? standIn('index.html')]
   if (notFound !== undefined) {
@@ -76,7 +86,9 @@ async function fallback(site: Site, page: Page, path: string, headers: IncomingH
   }
   // A missing script or image must not get HTML.
   const isRoute = headers.accept?.includes('text/html') || !/\.\w+$/.test(path)
-  return shell !== undefined && isRoute ? fileAnswer(site, shell, headers) : plain(404, 'Not found.')
+  return shell !== undefined && isRoute
+    ? fileAnswer(site, shell, headers)
+    : plain(404, 'Not found.')
 }
 
 async function fileAnswer(
@@ -94,7 +106,9 @@ async function fileAnswer(
     'cache-control': REVALIDATE,
     ...own,
     etag,
-    ...(mayCompress && { vary: own.vary === undefined ? 'Accept-Encoding' : `${own.vary}, Accept-Encoding` })
+    ...(mayCompress && {
+      vary: own.vary === undefined ? 'Accept-Encoding' : `${own.vary}, Accept-Encoding`
+    })
   }
   if (!isMatch(headers['if-match'], etag)) return plain(412, 'The file has changed.')
   if (headers['if-none-match']?.includes(etag) || headers['if-none-match'] === '*')
@@ -107,10 +121,12 @@ async function fileAnswer(
     'accept-ranges': 'bytes',
     ...(encoding !== 'identity' && { 'content-encoding': encoding })
   }
-  const range = (headers['if-range'] ?? etag) === etag ? rangeOf(headers.range, content.length) : undefined
+  const range =
+    (headers['if-range'] ?? etag) === etag ? rangeOf(headers.range, content.length) : undefined
   if (range === undefined) return { status: 200, headers: described, content }
   const [first, last] = range
-  if (first > last) return { status: 416, headers: { 'content-range': `bytes */${content.length}` } }
+  if (first > last)
+    return { status: 416, headers: { 'content-range': `bytes */${content.length}` } }
   const part = { ...described, 'content-range': `bytes ${first}-${last}/${content.length}` }
   return { status: 206, headers: part, content: content.subarray(first, last + 1) }
 }
@@ -132,7 +148,10 @@ function encodingFor({ 'accept-encoding': accepted = '' }: IncomingHttpHeaders):
 }
 
 /** The first and the last byte. A request for several ranges gets the whole file, as the standard allows. */
-function rangeOf(header: string | undefined, length: number): readonly [number, number] | undefined {
+function rangeOf(
+  header: string | undefined,
+  length: number
+): readonly [number, number] | undefined {
   const [, from, to] = /^bytes=(\d{0,15})-(\d{0,15})$/i.exec(header ?? '') ?? []
   if (!from) return to ? [Math.max(0, length - Number(to)), length - 1] : undefined
   return to && Number(to) < Number(from)

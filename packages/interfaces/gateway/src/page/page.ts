@@ -1,5 +1,10 @@
 // The page of one release: which file a path names, and which headers the page's author has set for it (docs/build/pages.md).
-import { HeaderRules, PAGE_SETTINGS_FILE, type PageFile, type PageSettings } from '@halley/class-model'
+import {
+  HeaderRules,
+  PAGE_SETTINGS_FILE,
+  type PageFile,
+  type PageSettings
+} from '@halley/class-model'
 import { isPlainObject } from '@halley/model'
 import type { Releases } from 'halley'
 
@@ -19,7 +24,9 @@ export async function readPage(releases: Releases, hash: string): Promise<Page> 
   const settings = files.find(({ path }) => path === PAGE_SETTINGS_FILE)
   return new Page(
     files.filter((file) => file !== settings),
-    parseSettings(settings === undefined ? '{}' : Buffer.from(await releases.read(settings)).toString())
+    parseSettings(
+      settings === undefined ? '{}' : Buffer.from(await releases.read(settings)).toString()
+    )
   )
 }
 
@@ -74,5 +81,9 @@ function parseSettings(text: string): PageSettings {
   const { base, headers, hashed } = isPlainObject(parsed) ? parsed : ({} as Record<string, unknown>)
   const strings = (list: unknown) =>
     Array.isArray(list) ? list.filter((one) => typeof one === 'string') : []
-  return { base: typeof base === 'string' ? base : '', headers: strings(headers), hashed: strings(hashed) }
+  return {
+    base: typeof base === 'string' ? base : '',
+    headers: strings(headers),
+    hashed: strings(hashed)
+  }
 }

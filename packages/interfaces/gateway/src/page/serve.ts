@@ -33,7 +33,10 @@ export function servePage(app: FastifyInstance, parts: PageParts): void {
   const answer = async (request: FastifyRequest): Promise<Answer> => {
     const { method, socket, ip, protocol, hostname } = request
     if (method !== 'GET' && method !== 'HEAD')
-      return plain(405, 'This address only serves the page.', { allow: 'GET, HEAD', connection: 'close' })
+      return plain(405, 'This address only serves the page.', {
+        allow: 'GET, HEAD',
+        connection: 'close'
+      })
     try {
       const connection = connections.of(socket)
       if (connection.isProxied) connections.move(connection, sourceAt(ip))
@@ -49,7 +52,11 @@ export function servePage(app: FastifyInstance, parts: PageParts): void {
   // A hook, so that no router decodes the path, and no body is read.
   app.addHook('onRequest', async (request, reply) => {
     const { status, headers, content } = await answer(request)
-    if (Buffer.isBuffer(content) && content.length >= GATEWAY_LIMITS.unchargedBytes && !reply.raw.closed) {
+    if (
+      Buffer.isBuffer(content) &&
+      content.length >= GATEWAY_LIMITS.unchargedBytes &&
+      !reply.raw.closed
+    ) {
       sending.set(reply.raw, content.buffer)
       reply.raw.once('close', () => sending.delete(reply.raw))
     }
@@ -71,7 +78,9 @@ export function servePage(app: FastifyInstance, parts: PageParts): void {
 export function parsePageOptions(text: string, tokens: Tokens | undefined): string {
   const options = parseJson(text, 'it')
   if (!isPlainObject(options) || options.nodes === undefined)
-    throw new Error('it has to be JSON such as {"nodes": ["https://a.example.org:7070"], "token": "…"}')
+    throw new Error(
+      'it has to be JSON such as {"nodes": ["https://a.example.org:7070"], "token": "…"}'
+    )
   // A token under a misspelt name is just as public.
   for (const [, token = ''] of JSON.stringify(options).matchAll(/"((?:[^"\\]|\\.)*)"/g)) {
     const right = tokens?.(token)?.right

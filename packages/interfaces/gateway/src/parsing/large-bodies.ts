@@ -14,7 +14,12 @@ interface Part {
 }
 
 /** Like `readProperties`, but each of the parts becomes what `replace` makes of its text. */
-function readAround(call: Call, wanted: string, parts: readonly Part[], replace: (text: string) => unknown) {
+function readAround(
+  call: Call,
+  wanted: string,
+  parts: readonly Part[],
+  replace: (text: string) => unknown
+) {
   const { body } = call
   if (body?.type !== 'json' || parts.length === 0) return readProperties(call, wanted)
   const gaps = parts.map(({ start }, at) => body.text.slice(parts[at - 1]?.end ?? 0, start))
@@ -44,7 +49,12 @@ class Unparsed {
 /** The properties of the body. Each `value` and each list of `rows` has to pass through `parsed`. */
 export function readImportBody(call: Call): Properties {
   const wanted = 'an import needs a body: {"key": …, "value": …}'
-  return readAround(call, wanted, checkImportText(call.body?.text ?? ''), (text) => new Unparsed(text))
+  return readAround(
+    call,
+    wanted,
+    checkImportText(call.body?.text ?? ''),
+    (text) => new Unparsed(text)
+  )
 }
 
 export function parsed(content: unknown): unknown {
@@ -72,7 +82,8 @@ export function readListsBody(call: Call, wanted: string): Properties {
     lists.push({ path: [name], start, end })
     rest -= end - start
   }
-  if (rest > MAX_PIECE_CHARACTERS) throw invalid('the body has megabytes outside its lists of torrents')
+  if (rest > MAX_PIECE_CHARACTERS)
+    throw invalid('the body has megabytes outside its lists of torrents')
   const entriesOf = (list: string) => (list.startsWith('[') ? itemsOf(list) : linesOf(list))
   return readAround(call, wanted, lists, (list) => entriesOf(list.trimStart()))
 }
@@ -104,6 +115,7 @@ function* linesOf(list: string): Generator<string> {
 
 /** @throws GatewayError JSON_INVALID, ModelError REQUEST_INVALID */
 function parsePiece(opening: string, piece: string, closing: string): unknown {
-  if (piece.length > MAX_PIECE_CHARACTERS) throw invalid('the list has a line that is longer than 1 MiB')
+  if (piece.length > MAX_PIECE_CHARACTERS)
+    throw invalid('the list has a line that is longer than 1 MiB')
   return parseStrictJson(opening + piece + closing, 'the body')
 }

@@ -60,7 +60,12 @@ export function readGet(call: Call): GetOptions {
   if (query.wait !== undefined) options.wait = query.wait
   if (query.ownedBy !== undefined) options.ownedBy = query.ownedBy
   if (readFlag(query, 'ownCopy')) options.ownCopy = true
-  return Object.assign(options, callerOptions(call, query), retryOptions(call), payloadOption(query))
+  return Object.assign(
+    options,
+    callerOptions(call, query),
+    retryOptions(call),
+    payloadOption(query)
+  )
 }
 
 export function readWatch(call: Call): WatchOptions {
@@ -99,10 +104,14 @@ export function readPut(call: Call, properties?: Record<string, unknown>): PutOp
   const query = readQuery(call)
   const { body } = call
   if (body === undefined) {
-    throw invalid('a PUT needs a body: JSON such as {"value": 1}, or handler code as text/javascript')
+    throw invalid(
+      'a PUT needs a body: JSON such as {"value": 1}, or handler code as text/javascript'
+    )
   }
   return {
-    ...(body.type === 'code' ? { code: body.text } : readPutJson(properties ?? readPutBody(call, body))),
+    ...(body.type === 'code'
+      ? { code: body.text }
+      : readPutJson(properties ?? readPutBody(call, body))),
     ...callerOptions(call, query),
     ...requestIdOptions(call),
     ...retryOptions(call),
@@ -115,7 +124,11 @@ export function readPut(call: Call, properties?: Record<string, unknown>): PutOp
 }
 
 /** Whether the query asks for a `set`, which replaces all versions. @throws ModelError REQUEST_INVALID if the other options forbid it */
-export function isSet(call: Call, { code, context }: PutOptions, value: Value | undefined): value is Value {
+export function isSet(
+  call: Call,
+  { code, context }: PutOptions,
+  value: Value | undefined
+): value is Value {
   if (!readFlag(readQuery(call), 'set')) return false
   if (value !== undefined && code === undefined && context === undefined) return true
   throw invalid('with "set" a PUT has a value, but neither code nor a context')
@@ -125,8 +138,13 @@ export function readDeploy(call: Call): DeployOptions {
   const query = readQuery(call)
   const { body } = call
   const { code, signature } =
-    body?.type === 'code' ? { code: body.text } : body === undefined ? {} : checkProperties(call, body)
-  if (!TEXT.is(code)) throw invalid('the body is the code as text/javascript, or JSON such as {"code": "…"}')
+    body?.type === 'code'
+      ? { code: body.text }
+      : body === undefined
+        ? {}
+        : checkProperties(call, body)
+  if (!TEXT.is(code))
+    throw invalid('the body is the code as text/javascript, or JSON such as {"code": "…"}')
   return {
     code,
     ...optional('signature', signature, TEXT),
@@ -154,7 +172,15 @@ export function readPutBody(call: Call, body: Body): Record<string, unknown> {
   return checkProperties(call, body, '; to store a value, wrap it: {"value": …}')
 }
 
-function readPutJson({ code, signature, value, n, r, w, ttl }: Record<string, unknown>): PutOptions {
+function readPutJson({
+  code,
+  signature,
+  value,
+  n,
+  r,
+  w,
+  ttl
+}: Record<string, unknown>): PutOptions {
   return {
     ...optional('code', code, TEXT),
     ...optional('signature', signature, TEXT),
@@ -223,7 +249,8 @@ export function readQuery(call: Call): Record<string, string> {
   for (const part of call.query.split('&')) {
     if (part === '') continue
     const [name = '', value = ''] = part.split(/=(.*)/s).map(decodeQuery)
-    if (!allowed.includes(name)) throw invalid(`unknown query parameter ${refusedName(name, allowed)}`)
+    if (!allowed.includes(name))
+      throw invalid(`unknown query parameter ${refusedName(name, allowed)}`)
     if (found[name] !== undefined) throw invalid(`the query gives ${name} twice`)
     found[name] = value
   }
@@ -248,7 +275,8 @@ export function callerOptions(
   if (address !== undefined) options.address = address
   if (typeof proof === 'string') options.proof = proof
   if (typeof jwt === 'string') options.jwt = jwt.replace(/^Bearer +/i, '')
-  if (user === undefined && claims !== undefined) throw invalid('the parameter "claims" needs a "user"')
+  if (user === undefined && claims !== undefined)
+    throw invalid('the parameter "claims" needs a "user"')
   // The request was admitted with the right `operate` (`needOf`).
   if (user !== undefined)
     options.actAs =
@@ -288,7 +316,9 @@ function readContexts(
   const tags = parseTags(text)
   if (tags === '*') return tags
   if (tags.length === 0)
-    throw invalid('If-Match and If-None-Match need the ETag of an answer, or *; one of them is empty')
+    throw invalid(
+      'If-Match and If-None-Match need the ETag of an answer, or *; one of them is empty'
+    )
   const key = call.about.isOrdered ? orderedKey(readKey(call)) : readKey(call)
   return tags
     .filter(isCompared)
@@ -321,7 +351,10 @@ function payloadOption({ payload }: Record<string, string>): { payload?: Value }
 }
 
 /** The code and the owner that the object must have. */
-function demandOptions(call: Call, { ownedBy }: Record<string, string>): Pick<GetOptions, 'pin' | 'ownedBy'> {
+function demandOptions(
+  call: Call,
+  { ownedBy }: Record<string, string>
+): Pick<GetOptions, 'pin' | 'ownedBy'> {
   const pin = call.headers[PIN_HEADER]
   return { ...(typeof pin === 'string' && { pin }), ...(ownedBy !== undefined && { ownedBy }) }
 }
@@ -360,13 +393,20 @@ interface PropertyType<T> {
 }
 
 const TEXT: PropertyType<string> = { wanted: 'a string', is: (thing) => typeof thing === 'string' }
-const NUMBER: PropertyType<number> = { wanted: 'a number', is: (thing) => typeof thing === 'number' }
+const NUMBER: PropertyType<number> = {
+  wanted: 'a number',
+  is: (thing) => typeof thing === 'number'
+}
 const DURATION: PropertyType<number | string> = {
   wanted: 'a number of milliseconds, or a string such as "8h"',
   is: (thing) => NUMBER.is(thing) || TEXT.is(thing)
 }
 
-function optional<N extends string, T>(name: N, thing: unknown, type: PropertyType<T>): { [K in N]?: T } {
+function optional<N extends string, T>(
+  name: N,
+  thing: unknown,
+  type: PropertyType<T>
+): { [K in N]?: T } {
   if (thing === undefined) return {}
   if (!type.is(thing)) throw invalid(`"${name}" has to be ${type.wanted}`)
   return { [name]: thing } as { [K in N]?: T }

@@ -35,7 +35,8 @@ const SUMMARY: RouteDescription = {
   path: PATH,
   statuses: { 200: 'there is such a class' },
   answer: {
-    methods: 'for each method that was called: `name`, `calls`, `errors`, `meanMs`, `p50Ms` and `p99Ms`',
+    methods:
+      'for each method that was called: `name`, `calls`, `errors`, `meanMs`, `p50Ms` and `p99Ms`',
     failures:
       'for each group: `code`, `file`, `line`, `count`, `firstAt` and `lastAt`; of its latest failure the `message`, the `id` of the instance, and the method or event as `source`; `isMixed` if its messages differ',
     silent: SILENT
@@ -55,7 +56,9 @@ const DISKS: RouteDescription = {
 
 export function activityRoutes(activity: Activity): Route[] {
   return [
-    jsonRoute('GET', '/v1/classes/:class/logs', LOGS, ({ name, query }) => activity.logs(name, query)),
+    jsonRoute('GET', '/v1/classes/:class/logs', LOGS, ({ name, query }) =>
+      activity.logs(name, query)
+    ),
     jsonRoute('GET', '/v1/classes/:class/activity', SUMMARY, ({ name }) => activity.summary(name)),
     jsonRoute('GET', '/v1/disks', DISKS, () => activity.disks())
   ]

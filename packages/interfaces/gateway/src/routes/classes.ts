@@ -37,7 +37,9 @@ const DEPLOYED = {
   warnings: '[likely mistakes](../build/deploying.md#warnings) in this deploy, one sentence each'
 }
 
-const PERCENT = { percent: 'the share of the instances that get this version, 1 to 100. Default: 100' }
+const PERCENT = {
+  percent: 'the share of the instances that get this version, 1 to 100. Default: 100'
+}
 
 /** A change of a class needs an operator's token, and the proof of its owner if it has one. */
 const OWNERS_CHANGE = { right: 'operate', path: PATH, headers: OWNER_HEADER } as const
@@ -88,12 +90,14 @@ const ROLLBACK: RouteDescription = {
   does: 'Deploys earlier code of a class again, as a new version for all instances.',
   ...OWNERS_CHANGE,
   body: {
-    version: 'the version whose code is deployed. Default: the one before the latest change of the code'
+    version:
+      'the version whose code is deployed. Default: the one before the latest change of the code'
   },
   statuses: { 200: 'as for a deploy' },
   answer: DEPLOYED,
   errors: ['a body', 'a class', 'NOT_OWNER'],
-  example: "http://127.0.0.1:7070/v1/classes/seats/rollback -H 'content-type: application/json' -d '{}'"
+  example:
+    "http://127.0.0.1:7070/v1/classes/seats/rollback -H 'content-type: application/json' -d '{}'"
 }
 
 const PAUSE: RouteDescription = {
@@ -143,7 +147,8 @@ const STATUS: RouteDescription = {
     outdated: 'number of instances that have yet to be upgraded',
     failures:
       'for up to 20 instances whose upgrade failed: `id`, `code` and `message`. They keep working with their version',
-    timersFailing: 'number of timers whose last tick [has failed](../build/timers.md#when-a-tick-fails)',
+    timersFailing:
+      'number of timers whose last tick [has failed](../build/timers.md#when-a-tick-fails)',
     failingTimers:
       'for up to 20 of those timers: the `id` of the instance, `name`, `failures`, and when the retry is `due`',
     migrations:
@@ -189,7 +194,10 @@ const REMOVE: RouteDescription = {
 export function classRoutes(classes: Classes): Route[] {
   const path = '/v1/classes/:class'
   const deploy = ({ name, query, call }: Asked) =>
-    classes.deploy(name, { ...readVersionToDeploy(call, query), dryRun: readFlag(query, 'dryRun') ?? false })
+    classes.deploy(name, {
+      ...readVersionToDeploy(call, query),
+      dryRun: readFlag(query, 'dryRun') ?? false
+    })
   const tryUpgrade = ({ name, query: { next, limit, ...query }, call }: Asked) =>
     classes.tryUpgrade(name, {
       ...readVersionToDeploy(call, query),
@@ -202,11 +210,21 @@ export function classRoutes(classes: Classes): Route[] {
     jsonRoute('POST', `${path}/rollback`, ROLLBACK, ({ name, call }) =>
       classes.rollback(name, readVersion(call), readOwner(call))
     ),
-    jsonRoute('POST', `${path}/pause`, PAUSE, ({ name, call }) => classes.pause(name, readOwner(call))),
-    jsonRoute('POST', `${path}/resume`, RESUME, ({ name, call }) => classes.resume(name, readOwner(call))),
+    jsonRoute('POST', `${path}/pause`, PAUSE, ({ name, call }) =>
+      classes.pause(name, readOwner(call))
+    ),
+    jsonRoute('POST', `${path}/resume`, RESUME, ({ name, call }) =>
+      classes.resume(name, readOwner(call))
+    ),
     jsonRoute('POST', `${path}/hold`, HOLD, async ({ name, call }) => {
-      const { leaseMs, isRenewal } = readProperties(call, 'the body is JSON such as {"leaseMs": 60000}')
-      await classes.hold(name, leaseMs as number, { ...readOwner(call), isRenewal: isRenewal === true })
+      const { leaseMs, isRenewal } = readProperties(
+        call,
+        'the body is JSON such as {"leaseMs": 60000}'
+      )
+      await classes.hold(name, leaseMs as number, {
+        ...readOwner(call),
+        isRenewal: isRenewal === true
+      })
       return {}
     }),
     jsonRoute('GET', '/v1/classes', LIST, async () => ({ classes: await classes.list() })),
@@ -223,7 +241,8 @@ export function classRoutes(classes: Classes): Route[] {
 
 function readVersionToDeploy(call: Call, { percent }: Record<string, string>): ClassOptions {
   const wanted = 'the body is the compiled class as text/javascript, or JSON such as {"code": "…"}'
-  const { code } = call.body?.type === 'code' ? { code: call.body.text } : readProperties(call, wanted)
+  const { code } =
+    call.body?.type === 'code' ? { code: call.body.text } : readProperties(call, wanted)
   if (typeof code !== 'string') throw invalid(wanted)
   if (percent === undefined) return { code, ...readOwner(call) }
   if (!/^\d{1,3}$/.test(percent)) throw invalid('"percent" has to be a whole number from 1 to 100')

@@ -22,7 +22,10 @@ const USER: RouteDescription = {
 const SOCKET: RouteDescription = {
   does: 'Opens a WebSocket that carries requests for objects, many at a time: see [Writing a client](protocols.md#websocket). The token is sent in its first message.',
   right: 'none',
-  statuses: { 101: 'the WebSocket is open', 400: 'the request does not ask for a WebSocket, as here' }
+  statuses: {
+    101: 'the WebSocket is open',
+    400: 'the request does not ask for a WebSocket, as here'
+  }
 }
 
 /**

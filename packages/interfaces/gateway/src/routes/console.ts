@@ -42,7 +42,9 @@ export const CONSOLE_ROUTES: readonly Route[] = [
     path: '/console/:file',
     about: FILE,
     answer: (call) =>
-      call.params[0] ? serveFile(call.params[0], call) : { status: 302, headers: { location: '../console' } }
+      call.params[0]
+        ? serveFile(call.params[0], call)
+        : { status: 302, headers: { location: '../console' } }
   }
 ]
 

@@ -57,7 +57,8 @@ export const JWT_HEADER = {
     'a JWT of the [identity provider](../build/client.md#signing-in), for the handlers’ `caller.user` and `caller.claims`'
 }
 export const OWNER_HEADER = {
-  'Halley-Owner': 'a proof that the client holds the key of an [owner](../build/deploying.md#owners)'
+  'Halley-Owner':
+    'a proof that the client holds the key of an [owner](../build/deploying.md#owners)'
 }
 export const OWNED_BY_QUERY = {
   ownedBy:
@@ -88,7 +89,8 @@ export function needOf(
   const isWaiting = hasParameter(about, query, 'wait')
   // Acting as a user needs `operate`. So do the objects that hold the BitTorrent trackers' keys and policy, which a program's token must not read
   // or change.
-  if (hasParameter(about, query, 'user') || isTrackers(params[0])) return { right: 'operate', isWaiting }
+  if (hasParameter(about, query, 'user') || isTrackers(params[0]))
+    return { right: 'operate', isWaiting }
   const { right, isForVisitors } = about
   return isForVisitors ? { right, isForVisitors, className: params[0], isWaiting } : about
 }
@@ -141,7 +143,12 @@ export const ERRORS_OF = {
     'PROOF_INVALID',
     'PROOF_EXPIRED'
   ],
-  'a user who signs in': ['JWT_INVALID', 'JWT_EXPIRED', 'JWT_KEYS_UNAVAILABLE', 'SIGN_IN_UNSUPPORTED'],
+  'a user who signs in': [
+    'JWT_INVALID',
+    'JWT_EXPIRED',
+    'JWT_KEYS_UNAVAILABLE',
+    'SIGN_IN_UNSUPPORTED'
+  ],
   'an ordered object': [
     'NO_MAJORITY',
     'FOUNDER_UNREACHABLE',
@@ -160,7 +167,14 @@ export const ERRORS_OF = {
     'INSTANCE_UNREACHABLE'
   ],
   'a room': ['NOT_A_ROOM', 'ROOM_FULL', 'NOT_JOINED', 'DISCONNECTED', 'ROOMS_UNSUPPORTED'],
-  'an index': ['INDEX_UNKNOWN', 'INDEX_BUILDING', 'INDEX_UNSUPPORTED', 'SCAN_EXCEEDED', 'TIMEOUT', 'BUSY'],
+  'an index': [
+    'INDEX_UNKNOWN',
+    'INDEX_BUILDING',
+    'INDEX_UNSUPPORTED',
+    'SCAN_EXCEEDED',
+    'TIMEOUT',
+    'BUSY'
+  ],
   'a write': [
     'WRITE_QUORUM_UNMET',
     'CONTEXT_AHEAD',

@@ -32,11 +32,13 @@ function inValue(before: unknown, after: unknown, path: string, budget: Budget):
   if (textOf(before, budget) === text) return []
   let inside: Operation[] | undefined
   if (Array.isArray(before) && Array.isArray(after)) inside = inArray(before, after, path, budget)
-  else if (isPlainObject(before) && isPlainObject(after)) inside = inObject(before, after, path, budget)
+  else if (isPlainObject(before) && isPlainObject(after))
+    inside = inObject(before, after, path, budget)
   const longest = text.length + path.length
   const isShorter =
     inside !== undefined &&
-    inside.reduce((sum, operation) => sum + operation.path.length + SHORTEST_OPERATION, 0) < longest &&
+    inside.reduce((sum, operation) => sum + operation.path.length + SHORTEST_OPERATION, 0) <
+      longest &&
     textOf(inside, budget).length < longest
   return isShorter ? (inside as Operation[]) : [{ op: 'replace', path, value: after }]
 }
@@ -55,7 +57,8 @@ function inObject(
   base: string,
   budget: Budget
 ): Operation[] {
-  const pathOf = (name: string): string => `${base}/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`
+  const pathOf = (name: string): string =>
+    `${base}/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`
   const kept = Object.keys(before).filter((name) => Object.hasOwn(after, name))
   const patch = Object.keys(before)
     .filter((name) => !Object.hasOwn(after, name))
@@ -70,7 +73,8 @@ function inObject(
     if (!isKept) patch.push({ op: 'add', path, value: after[name] })
     else {
       if (!isInPlace) patch.push({ op: 'move', from: path, path })
-      for (const operation of inValue(before[name], after[name], path, budget)) patch.push(operation)
+      for (const operation of inValue(before[name], after[name], path, budget))
+        patch.push(operation)
     }
   }
   return patch
@@ -100,7 +104,8 @@ function inArray(
       next !== undefined &&
       idOf(item) === idOf(next)
     if (untilWanted === 0 || isChanged) {
-      if (isChanged) for (const operation of inValue(item, next, path, budget)) patch.push(operation)
+      if (isChanged)
+        for (const operation of inValue(item, next, path, budget)) patch.push(operation)
       old.take()
       wanted.take()
     } else if (item !== undefined && untilWanted >= untilThere) {

@@ -25,7 +25,10 @@ export const SET_QUERY = 'set=true'
  * Returns a test for requests that have one of these queries, and no other header of the route. So a header that is added to the route's
  * description takes the general path.
  */
-export function usualFormOf(about: RouteDescription, queries: readonly string[]): (call: Call) => boolean {
+export function usualFormOf(
+  about: RouteDescription,
+  queries: readonly string[]
+): (call: Call) => boolean {
   const names = Object.keys(about.headers ?? {}).map((name) => name.toLowerCase())
   const unusual = names.filter((name) => !USUAL_HEADERS.includes(name))
   return ({ query, headers }) =>

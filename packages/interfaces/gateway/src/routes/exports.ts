@@ -18,7 +18,13 @@ import { exportLine } from 'halley/internal'
 import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
 import { parsed, readImportBody } from '../parsing/large-bodies.ts'
-import { invalid, parseStrictJson, readFlag, readOwner, readQuery } from '../parsing/read-request.ts'
+import {
+  invalid,
+  parseStrictJson,
+  readFlag,
+  readOwner,
+  readQuery
+} from '../parsing/read-request.ts'
 import { OWNER_HEADER, type RouteDescription } from './description.ts'
 import { jsonRoute } from './json-route.ts'
 
@@ -46,14 +52,16 @@ const EXPORT: RouteDescription = {
     classes:
       'comma-separated class names. Of the ordered objects, only their instances and Halley’s own objects are exported',
     rows: '`false`, with `key`: without its rows',
-    ordered: '`true`: only ordered objects. `false`: none of them. Default: both kinds, or `false` with `key`'
+    ordered:
+      '`true`: only ordered objects. `false`: none of them. Default: both kinds, or `false` with `key`'
   },
   answer: {
     objects: 'a list. Each item has `key`, and the properties that `POST /v1/import` takes',
     unread: 'keys that are missing, because a copy could not be read',
     silent: 'nodes that did not answer, so that objects may be missing',
     ordered: '`true` if the keys on this page are those of ordered objects',
-    sends: 'on the last pages: the messages and webhooks that wait or have failed, for `POST /v1/sends`',
+    sends:
+      'on the last pages: the messages and webhooks that wait or have failed, for `POST /v1/sends`',
     flaw: 'on the last page: why sends may be lost or repeated by an import',
     revision: 'also on the last page: the highest revision of any group',
     next: 'present if there is another page'
@@ -71,7 +79,8 @@ const IMPORT: RouteDescription = {
   bodyLimit: { bytes: 4 * BODY_LIMITS.object.bytes, values: 4 * BODY_LIMITS.object.values },
   query: {
     ifNoneMatch: '`*`: only if there is no object',
-    whileHeld: '`true`: replace an instance only while its class is held for at least another 15 seconds',
+    whileHeld:
+      '`true`: replace an instance only while its class is held for at least another 15 seconds',
     dryRun: '`true`: only check the body, and store nothing'
   },
   headers: {
@@ -94,7 +103,8 @@ const IMPORT: RouteDescription = {
   },
   statuses: { 200: 'the object is durable, or it had expired' },
   answer: {
-    versions: 'names of the new versions; empty if the object had expired, and for a part of its rows',
+    versions:
+      'names of the new versions; empty if the object had expired, and for a part of its rows',
     revision: 'the revision, for an ordered object',
     context: 'with `ifMatch`: that of the new versions',
     flaw: 'absent: an import fails if it cannot raise the revisions',
@@ -175,7 +185,8 @@ export function exportRoutes(node: HalleyNode & Partial<CopyStreams>): Route[] {
     jsonRoute('DELETE', '/v1/set-aside', DROP_SET_ASIDE, () => node.setAside.drop()),
     jsonRoute('POST', '/v1/import', IMPORT, async ({ call, query }) => {
       const { ifNoneMatch } = query
-      if (ifNoneMatch !== undefined && ifNoneMatch !== '*') throw invalid('here, "ifNoneMatch" can only be *')
+      if (ifNoneMatch !== undefined && ifNoneMatch !== '*')
+        throw invalid('here, "ifNoneMatch" can only be *')
       const options = {
         ifAbsent: ifNoneMatch === '*',
         ...(readFlag(query, 'dryRun') && { dryRun: true }),
@@ -219,7 +230,9 @@ async function exportPage(
   if (names === undefined) {
     const page = await node.export(next)
     if (page.next !== undefined || ordered === false) return page
-    return (await node.ordered.groups()).length === 0 ? page : { ...page, next: orderedCursor(page.silent) }
+    return (await node.ordered.groups()).length === 0
+      ? page
+      : { ...page, next: orderedCursor(page.silent) }
   }
   const silent = names === '' ? [] : names.split('~')
   const only = query.classes === undefined ? [] : [{ classes: query.classes.match(/[^,]+/g) ?? [] }]
@@ -265,7 +278,8 @@ function importAll(
   others: object,
   options: ImportOptions
 ): Promise<object[]> {
-  const isList = Array.isArray(objects) && objects.length <= BATCH_OBJECTS && objects.every(isPlainObject)
+  const isList =
+    Array.isArray(objects) && objects.length <= BATCH_OBJECTS && objects.every(isPlainObject)
   if (!isList || Object.keys(others).length > 0)
     throw invalid(
       `"objects" has to be a list of at most ${BATCH_OBJECTS} objects, and replaces the other properties`
@@ -286,7 +300,12 @@ function readObject(properties: Record<string, unknown>): ExportedObject {
   const parts = { series, part, rows: readRows(parsed(rows)) } as ExportedRows
   const name = { key: parseKey(key), ...(ordered && { ordered, ...parts }) }
   // A part of a series of rows has no state, unless it is the last.
-  if (part !== undefined && rows !== undefined && versions === undefined && Object.keys(only).length === 0)
+  if (
+    part !== undefined &&
+    rows !== undefined &&
+    versions === undefined &&
+    Object.keys(only).length === 0
+  )
     return { ...name, versions: [] }
   if (versions === undefined) return { ...name, versions: [readVersion(only)] }
   if (Array.isArray(versions) && versions.length > 0 && Object.keys(only).length === 0)
@@ -299,7 +318,11 @@ function readRows(rows: unknown): unknown {
 }
 
 function readRow(row: unknown): unknown {
-  if (isPlainObject(row) && Object.keys(row).length === ('connection' in row ? 3 : 2) && 'value' in row)
+  if (
+    isPlainObject(row) &&
+    Object.keys(row).length === ('connection' in row ? 3 : 2) &&
+    'value' in row
+  )
     return withEncodedValue(row, `the row ${JSON.stringify(String(row.key).slice(0, 100))}`)
   throw invalid('a row has a "key" and a "value", and nothing else')
 }
@@ -314,7 +337,8 @@ function readVersion(version: unknown): ExportedVersion {
     throw invalid('"cbor" replaces "value"')
   const unknown = Object.keys(others).find((name) => !Object.hasOwn(VERSION, name))
   if (value === undefined || unknown !== undefined) {
-    const what = value === undefined ? 'no "value"' : `an unknown property ${JSON.stringify(unknown)}`
+    const what =
+      value === undefined ? 'no "value"' : `an unknown property ${JSON.stringify(unknown)}`
     throw invalid(`a version has ${what}`)
   }
   // The node checks the types of the other properties.

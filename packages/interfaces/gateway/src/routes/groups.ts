@@ -21,7 +21,8 @@ const RECOVER: RouteDescription = {
   statuses: { 200: 'all groups have a leader, or it was a dry run' },
   answer: {
     founded: 'whether there were no groups',
-    groups: 'those that had no majority, as in `GET /v1/groups`. One without a `survivor` begins empty',
+    groups:
+      'those that had no majority, as in `GET /v1/groups`. One without a `survivor` begins empty',
     missingHomes: 'if the node was waiting for homes of always-writable objects: how many'
   },
   errors: ['a body', 'NO_MAJORITY'],
@@ -32,7 +33,10 @@ export function groupRoutes(ordered: OrderedObjects): Route[] {
   return [
     jsonRoute('GET', '/v1/groups', GROUPS, async () => ({ groups: await ordered.groups() })),
     jsonRoute('POST', '/v1/recover', RECOVER, ({ call }) => {
-      const { dryRun = false } = readProperties(call, 'a recovery needs a body: {}, or {"dryRun": true}')
+      const { dryRun = false } = readProperties(
+        call,
+        'a recovery needs a body: {}, or {"dryRun": true}'
+      )
       if (typeof dryRun !== 'boolean') throw invalid('"dryRun" has to be true or false')
       return ordered.recover({ dryRun })
     })

@@ -54,13 +54,18 @@ const COPIES: RouteDescription = {
 export function healthRoutes(node: HalleyNode, warnings: Warnings): Route[] {
   const ready = ({ query }: Call): Answer => {
     // Other parameters are ignored, because some probes add their own.
-    const readiness = node.readiness({ ordered: new URLSearchParams(query).get('ordered') === 'true' })
+    const readiness = node.readiness({
+      ordered: new URLSearchParams(query).get('ordered') === 'true'
+    })
     return { status: readiness.ready ? 200 : 503, body: readiness }
   }
   return [
     probeRoute('/healthz', ALIVE, () => ({ status: 'ok', id: node.id })),
     { method: 'GET', path: '/readyz', about: READY, answer: ready },
-    jsonRoute('GET', '/v1/hello', HELLO, () => ({ audience: node.status().audience, readsJwt: true })),
+    jsonRoute('GET', '/v1/hello', HELLO, () => ({
+      audience: node.status().audience,
+      readsJwt: true
+    })),
     jsonRoute('GET', '/v1/health', COPIES, async ({ call }) => {
       const health = warnings.addTo(await node.health())
       return mayOperate(call) ? health : withoutKeys(health)

@@ -25,7 +25,8 @@ export function incomingRoute(classes: Classes): Route {
 async function answer(classes: Classes, call: Call): Promise<Answer> {
   const { id: requestId, params, method, original, body, address } = call
   const [name = '', id = ''] = params
-  if (original === undefined) throw new GatewayError('ROUTE_UNKNOWN', 'a WebSocket does not carry this route')
+  if (original === undefined)
+    throw new GatewayError('ROUTE_UNKNOWN', 'a WebSocket does not carry this route')
   const url = URL.parse(original.url)
   // The class must not see a path outside its instance's, nor a malformed Host.
   if (url === null || url.username + url.password !== '' || !url.pathname.startsWith(original.path))

@@ -44,7 +44,9 @@ export function jsonOfValueIn(holder: WithValue, withTypes: boolean): unknown {
 
 function jsonTextOf(bytes: EncodedValue, withTypes: boolean): JsonText | undefined {
   const written = encodedToJson(bytes, withTypes)
-  return written && new JsonText(written, () => (encodedToJson(bytes, withTypes) as WrittenJson).text)
+  return (
+    written && new JsonText(written, () => (encodedToJson(bytes, withTypes) as WrittenJson).text)
+  )
 }
 
 /** A result of up to this many bytes is decoded within a millisecond, whatever its shape. */
@@ -76,5 +78,8 @@ export function takesTypes({ headers }: Call): boolean {
 
 /** Whether the request that opens a WebSocket asks for the forms. */
 export function offersTypes({ headers }: Call): boolean {
-  return headers['sec-websocket-protocol']?.split(',').some((name) => name.trim() === TYPES_PROTOCOL) === true
+  return (
+    headers['sec-websocket-protocol']?.split(',').some((name) => name.trim() === TYPES_PROTOCOL) ===
+    true
+  )
 }

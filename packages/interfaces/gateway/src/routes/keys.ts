@@ -33,7 +33,8 @@ const ORDERED_KEYS: RouteDescription = {
   right: 'operate',
   query: {
     ...PAGE,
-    partial: '`true`: on an open network, leave out the groups that refuse this node instead of failing'
+    partial:
+      '`true`: on an open network, leave out the groups that refuse this node instead of failing'
   },
   answer: {
     keys: 'as for `GET /v1/keys`, each with its `revision`',
@@ -81,7 +82,10 @@ export function keysRoutes(node: HalleyNode): Route[] {
       const key = readKey(call)
       const range = { ...query, reverse: readFlag(query, 'reverse'), limit }
       const { rows, ...page } = await node.ordered.rows(key, range)
-      return { rows: rows.map((row) => ({ key: row.key, value: jsonOfValueIn(row, withTypes) })), ...page }
+      return {
+        rows: rows.map((row) => ({ key: row.key, value: jsonOfValueIn(row, withTypes) })),
+        ...page
+      }
     })
   ]
 }

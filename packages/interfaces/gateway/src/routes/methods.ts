@@ -13,7 +13,13 @@ import { type CallOptions, type Classes, HalleyError, type QueryOptions } from '
 import type { Answer, Call, JoinedRooms, Route, State } from '../call.ts'
 import { stringify } from '../json-text.ts'
 import { BODY_LIMITS } from '../limits.ts'
-import { callerOptions, invalid, jsonOf, parseStrictJson, readQuery } from '../parsing/read-request.ts'
+import {
+  callerOptions,
+  invalid,
+  jsonOf,
+  parseStrictJson,
+  readQuery
+} from '../parsing/read-request.ts'
 import { requestIdOptions } from '../parsing/request-ids.ts'
 import { retryOptions, unquoted } from '../parsing/retries.ts'
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
@@ -24,7 +30,11 @@ import { PATCH, WATCH, WATCH_HEADERS } from './watching.ts'
 
 export const METHOD_PATH = '/v1/classes/:class/:id/:method'
 
-const PATH = { class: 'name of the class', id: 'name of the instance', method: 'name of a public method' }
+const PATH = {
+  class: 'name of the class',
+  id: 'name of the instance',
+  method: 'name of a public method'
+}
 
 export const UNDEFINED_QUERY = {
   undefined:
@@ -84,15 +94,28 @@ export const WATCH_METHOD: RouteDescription = {
   does: 'Watches a method that only reads: sends its result, and then each different one, as server-sent events (`text/event-stream`).',
   isForVisitors: true,
   path: PATH,
-  query: { args: 'a JSON array of the arguments. Default: none', ...UNDEFINED_QUERY, ...ACTING_QUERY },
+  query: {
+    args: 'a JSON array of the arguments. Default: none',
+    ...UNDEFINED_QUERY,
+    ...ACTING_QUERY
+  },
   headers: WATCH_HEADERS,
   answer: {
     value: 'the result',
     patch: PATCH,
     revision: WORK.revision,
-    error: 'in an event `error`: what the method threw, or why the instance does not answer right now'
+    error:
+      'in an event `error`: what the method threw, or why the instance does not answer right now'
   },
-  errors: ['a key', 'a class', 'a method', 'a user who signs in', 'METHOD_WRITES', 'BUSY', 'JSON_INVALID'],
+  errors: [
+    'a key',
+    'a class',
+    'a method',
+    'a user who signs in',
+    'METHOD_WRITES',
+    'BUSY',
+    'JSON_INVALID'
+  ],
   example: '-N http://127.0.0.1:7070/v1/classes/seats/concert-7/free'
 }
 
@@ -101,7 +124,12 @@ export function methodRoutes(classes: Classes, stopping: AbortSignal): Route[] {
   const path = METHOD_PATH
   return [
     { method: 'POST', path, about: CALL, answer: (call) => callMethod(classes, call) },
-    { method: 'GET', path, about: WATCH_METHOD, answer: (call) => watchMethod(classes, call, stopping) }
+    {
+      method: 'GET',
+      path,
+      about: WATCH_METHOD,
+      answer: (call) => watchMethod(classes, call, stopping)
+    }
   ]
 }
 
@@ -150,7 +178,8 @@ async function callMethod(classes: Classes, call: Call): Promise<Answer> {
 }
 
 function roomsOf({ socket }: Call): JoinedRooms {
-  if (socket === undefined) throw invalid('Halley-Connection is for the WebSocket that has joined the room')
+  if (socket === undefined)
+    throw invalid('Halley-Connection is for the WebSocket that has joined the room')
   return socket.rooms
 }
 
@@ -163,17 +192,28 @@ export function watchMethod(classes: Classes, call: Call, stopping: AbortSignal)
 }
 
 /** Begins the watch of a method or a query function. */
-type Watch = (args: readonly (Value | undefined)[], options: QueryOptions) => ReturnType<Classes['watch']>
+type Watch = (
+  args: readonly (Value | undefined)[],
+  options: QueryOptions
+) => ReturnType<Classes['watch']>
 
 export function watchAnswer(call: Call, stopping: AbortSignal, watch: Watch): Answer {
   const results = resultsOf(watch, call, AbortSignal.any([stopping, call.signal()]))
   return { status: 200, changes: withPatches(call, 'value', results) }
 }
 
-async function* resultsOf(watch: Watch, call: Call, signal: AbortSignal): AsyncGenerator<State, void, void> {
+async function* resultsOf(
+  watch: Watch,
+  call: Call,
+  signal: AbortSignal
+): AsyncGenerator<State, void, void> {
   const query = readQuery(call)
   const args = argumentsOf(parseStrictJson(query.args ?? '[]', 'the parameter "args"'), query)
-  const options = { ...callerOptions(call, query), signal, ...(call.isVisitor() && { isVisitor: true }) }
+  const options = {
+    ...callerOptions(call, query),
+    signal,
+    ...(call.isVisitor() && { isVisitor: true })
+  }
   const results = watch(args, { ...options, ...sharingResults(call) })
   try {
     for await (const { value = null, revision, isProvisional, error } of results) {
@@ -197,10 +237,15 @@ const UNGUESSABLE = /^(?:[0-9a-f]-?){32,}$/i
 
 export function readCall(call: Call, query: Record<string, string>): CallOptions {
   if ((call.headers['if-match'] ?? call.headers['if-none-match']) !== undefined)
-    throw invalid('a call has no If-Match or If-None-Match; let the method check its condition, and throw')
+    throw invalid(
+      'a call has no If-Match or If-None-Match; let the method check its condition, and throw'
+    )
   const { wait } = query
   const after = call.headers['halley-after']
-  const options: Mutable<CallOptions> = Object.assign(callerOptions(call, query), retryOptions(call))
+  const options: Mutable<CallOptions> = Object.assign(
+    callerOptions(call, query),
+    retryOptions(call)
+  )
   if (typeof after === 'string') options.after = unquoted(after)
   if (wait !== undefined) options.wait = wait
   if (wait !== undefined && call.onWaiting) options.onWaiting = call.onWaiting
@@ -218,11 +263,17 @@ export function readCall(call: Call, query: Record<string, string>): CallOptions
 }
 
 /** The arguments in the body of a call. Without a body there are none. */
-export function readArguments({ body }: Call, query: Record<string, string>): readonly (Value | undefined)[] {
+export function readArguments(
+  { body }: Call,
+  query: Record<string, string>
+): readonly (Value | undefined)[] {
   return argumentsOf(body === undefined ? [] : jsonOf(body), query)
 }
 
-export function argumentsOf(json: unknown, query: Record<string, string>): readonly (Value | undefined)[] {
+export function argumentsOf(
+  json: unknown,
+  query: Record<string, string>
+): readonly (Value | undefined)[] {
   if (!Array.isArray(json))
     throw new HalleyError(
       'ARGUMENTS_INVALID',

@@ -46,7 +46,13 @@ import {
 import { tagOf, type Versioned, versionHeaders } from '../parsing/tags.ts'
 import { ACTING_QUERY, JWT_HEADER, OWNED_BY_QUERY, type RouteDescription } from './description.ts'
 import { SET_QUERY, senderOf, usualFormOf, usualPut } from './direct.ts'
-import { type JsonWriter, jsonDecoderFor, jsonWriterFor, resultsAsJson, TYPES_HEADER } from './json-forms.ts'
+import {
+  type JsonWriter,
+  jsonDecoderFor,
+  jsonWriterFor,
+  resultsAsJson,
+  TYPES_HEADER
+} from './json-forms.ts'
 import { mayOperate } from './may-operate.ts'
 import { peek } from './peek.ts'
 import { SIBLING_FIELDS, siblingFields, tagOfRead } from './siblings.ts'
@@ -84,7 +90,8 @@ const ANSWER_HEADERS = {
   'Halley-Revision': 'for an ordered object: the same as `revision`'
 }
 const TAG = { ETag: 'identifies this response, for `If-Match` and `If-None-Match`' }
-const REVISION = 'for an ordered object: a number that grows with each change, and serves as a fencing token'
+const REVISION =
+  'for an ordered object: a number that grows with each change, and serves as a fencing token'
 export const WORK = {
   revision: REVISION,
   usage: 'what the handlers used: `instructions`, `steps`, and `memory` in bytes',
@@ -97,7 +104,8 @@ const WRITTEN = {
 }
 const AFTER_PUT = {
   code: 'SHA-256 of the code that the object has now; absent if it has none',
-  warnings: 'likely mistakes in the code: each has a `message`, and may have `file`, `line` and `column`',
+  warnings:
+    'likely mistakes in the code: each has a `message`, and may have `file`, `line` and `column`',
   concurrent: 'names of all versions that are there now, if there are several',
   signed: 'for code with a signature: whether the node that stored it accepts the operator’s key'
 }
@@ -179,7 +187,8 @@ const PUT: RouteDescription = {
   answer: {
     ...WRITTEN,
     ...AFTER_PUT,
-    ttlIgnored: '`true` if `ttl` has not set the lifetime, because the object existed or chooses its own'
+    ttlIgnored:
+      '`true` if `ttl` has not set the lifetime, because the object existed or chooses its own'
   },
   errors: PUT_ERRORS,
   example: `-X PUT http://127.0.0.1:7070/v1/objects/colour -H 'content-type: application/json' -d '{"value": "blue"}'`
@@ -190,7 +199,8 @@ const DEPLOY: RouteDescription = {
   right: 'operate',
   bodyLimit: BODY_LIMITS.code,
   query: {
-    dryRun: '`true`: write nothing, and respond with the state that the object would have as `value`',
+    dryRun:
+      '`true`: write nothing, and respond with the state that the object would have as `value`',
     ...CONDITIONS,
     ...OWNED_BY_QUERY,
     ...OWNED_QUERY,
@@ -356,7 +366,10 @@ export function keySpaceRoutes(node: HalleyNode, stopping: AbortSignal): Route[]
     ...objectRoutes(path, store, node.id),
     watchRoute(`${path}/watch`, store, stopping)
   ]
-  const asOrdered = (route: Route): Route => ({ ...route, about: { ...route.about, isOrdered: true } })
+  const asOrdered = (route: Route): Route => ({
+    ...route,
+    about: { ...route.about, isOrdered: true }
+  })
   return [...routesOf(OBJECT_PATH, node), ...routesOf(ORDERED_PATH, node.ordered).map(asOrdered)]
 }
 
@@ -366,8 +379,18 @@ export function objectRoutes(path: string, store: ObjectStore, nodeId: string): 
     { method: 'PUT', path, about: PUT, answer: (call) => put(store, call, directlyTo(store)) },
     { method: 'POST', path: `${path}/code`, about: DEPLOY, answer: (call) => deploy(store, call) },
     { method: 'GET', path, about: GET, answer: (call) => get(store, call, directlyTo(store)) },
-    { method: 'GET', path: `${path}/inspect`, about: INSPECT, answer: (call) => inspect(store, call) },
-    { method: 'GET', path: `${path}/logs`, about: LOGS, answer: (call) => logs(store, call, nodeId) },
+    {
+      method: 'GET',
+      path: `${path}/inspect`,
+      about: INSPECT,
+      answer: (call) => inspect(store, call)
+    },
+    {
+      method: 'GET',
+      path: `${path}/logs`,
+      about: LOGS,
+      answer: (call) => logs(store, call, nodeId)
+    },
     { method: 'GET', path: `${path}/source`, about: SOURCE, answer: (call) => source(store, call) },
     { method: 'DELETE', path, about: DELETE, answer: (call) => remove(store, call) }
   ]
@@ -377,7 +400,11 @@ export function objectRoutes(path: string, store: ObjectStore, nodeId: string): 
 const mayBeUsualPut = usualFormOf(PUT, ['', SET_QUERY])
 const isUsualGet = usualFormOf(GET, [''])
 
-async function put(store: ObjectStore, call: Call, send: SendDirectly | undefined): Promise<Answer> {
+async function put(
+  store: ObjectStore,
+  call: Call,
+  send: SendDirectly | undefined
+): Promise<Answer> {
   const key = readKey(call)
   const properties =
     call.body?.type === 'json' && mayBeUsualPut(call) ? readPutBody(call, call.body) : undefined
@@ -407,7 +434,11 @@ async function deploy(store: ObjectStore, call: Call): Promise<Answer> {
   return writeAnswer(call, await store.deploy(key, options))
 }
 
-async function get(store: ObjectStore, call: Call, send: SendDirectly | undefined): Promise<Answer> {
+async function get(
+  store: ObjectStore,
+  call: Call,
+  send: SendDirectly | undefined
+): Promise<Answer> {
   const key = readKey(call)
   const isHead = call.method === 'HEAD'
   const isUsual = send !== undefined && !isHead && isUsualGet(call)
@@ -443,7 +474,10 @@ async function read(
   // A condition is ignored if the status would not be 2xx without it (section 13.2.1).
   const isSuccess = peeked.found && (isWithheld || !peeked.isConflict)
   if (isSuccess && !matchesContext(call, peeked.context))
-    throw new HalleyError('PRECONDITION_FAILED', 'the object is not in the state that If-Match names')
+    throw new HalleyError(
+      'PRECONDITION_FAILED',
+      'the object is not in the state that If-Match names'
+    )
   return isWithheld && peeked.found && !isHead ? store.get(key, options) : peeked
 }
 
@@ -451,7 +485,8 @@ async function inspect(store: ObjectStore, call: Call): Promise<Answer> {
   const key = readKey(call)
   const options = readInspect(call)
   const found = await store.inspect(key, options)
-  const inspection = options.ownerProof !== undefined || mayOperate(call) ? found : withoutSecrets(found)
+  const inspection =
+    options.ownerProof !== undefined || mayOperate(call) ? found : withoutSecrets(found)
   // The sends of a deleted object are still delivered.
   if (inspection.versions.length === 0 && !inspection.outbox?.size) throw new ObjectNotFound(key)
   return { status: 200, headers: versionHeaders(inspection), body: inspectBody(inspection) }
@@ -467,7 +502,8 @@ function withoutSecrets(inspection: Inspection): Inspection {
       ? withoutFailureMessages(withoutTimerNames(version))
       : version
   )
-  const stuck = hidden.length > 0 ? inspection.stuck?.map(({ message: _, ...rest }) => rest) : undefined
+  const stuck =
+    hidden.length > 0 ? inspection.stuck?.map(({ message: _, ...rest }) => rest) : undefined
   const outbox = inspection.outbox && withoutSends(inspection.outbox)
   return { ...inspection, versions, ...(stuck && { stuck }), ...(outbox && { outbox }) }
 }
@@ -486,7 +522,10 @@ async function source(store: ObjectStore, call: Call): Promise<Answer> {
 
 async function remove(store: ObjectStore, call: Call): Promise<Answer> {
   const key = readKey(call)
-  const { found, ...written } = await store.delete(key, { ...readDelete(call), signal: call.signal() })
+  const { found, ...written } = await store.delete(key, {
+    ...readDelete(call),
+    signal: call.signal()
+  })
   if (!found) throw new ObjectNotFound(key)
   return writeAnswer(call, written)
 }
@@ -494,7 +533,11 @@ async function remove(store: ObjectStore, call: Call): Promise<Answer> {
 function writeAnswer(call: Call, written: WriteResult, headers = versionHeaders(written)): Answer {
   const { context: _, value, ...rest } = written
   const toJson = jsonWriterFor(call)
-  return { status: 200, headers, body: value === undefined ? rest : { ...rest, value: toJson(value) } }
+  return {
+    status: 200,
+    headers,
+    body: value === undefined ? rest : { ...rest, value: toJson(value) }
+  }
 }
 
 function gotBody(result: GetResult, toJson: JsonWriter): object {

@@ -27,15 +27,18 @@ const STATUS: RouteDescription = {
       'network coordinates of the node ([Copies](../build/objects/copies.md#how-far-away-nodes-are)); absent until a round trip was measured',
     clockAheadMs:
       'milliseconds by which its clock is ahead of those of most nodes, negative if it is behind; absent if the difference is below a minute',
-    warnings: 'what an operator should know now, a sentence each, such as a disk that refuses writes',
-    problems: 'the [problems](../operate/operating.md#problems) that the node knows of without asking others',
+    warnings:
+      'what an operator should know now, a sentence each, such as a disk that refuses writes',
+    problems:
+      'the [problems](../operate/operating.md#problems) that the node knows of without asking others',
     notices: 'present if objects are [stuck](../operate/operating.md#stuck-objects) at this node',
     copies: 'how many objects lack copies, as counted last: see [`GET /v1/health`](#get-v1health)',
     disk: '`databaseBytes`, the size of the database, and `freeBytes`, the space that is left; absent if the database is in memory',
     records: 'number of records stored at this node',
     uptimeMs: 'milliseconds since the start',
     load: 'number of operations in flight, by kind: see [`halley_load`](library.md#metrics)',
-    budgets: 'how much of their budgets the objects use ([Budgets](../operate/resources.md#budgets))',
+    budgets:
+      'how much of their budgets the objects use ([Budgets](../operate/resources.md#budgets))',
     counters: 'counters since the start: see [Metrics](library.md#metrics)',
     http: 'the HTTP address: its open `connections`, how many are `allowed`, the clients that were `refused`, and whether it is `open` to everybody who reaches it, because it has no tokens and is not on loopback'
   }
@@ -91,7 +94,10 @@ export interface Monitoring {
   readonly http: ConnectionCounts & { readonly open: boolean }
 }
 
-export function operatorRoutes(node: HalleyNode, { metrics, hour, warnings, http }: Monitoring): Route[] {
+export function operatorRoutes(
+  node: HalleyNode,
+  { metrics, hour, warnings, http }: Monitoring
+): Route[] {
   return [
     probeRoute('/v1/status', STATUS, () => ({ ...warnings.addTo(node.status()), http })),
     probeRoute('/v1/peers', PEERS, () => ({ peers: node.peers() })),

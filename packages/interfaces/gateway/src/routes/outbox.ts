@@ -77,9 +77,13 @@ const CUTS: RouteDescription = {
     leaseMs: 'it ends after this time, unless it is renewed. At most an hour; 0 ends it',
     id: 'renews this one',
     above: 'instead of taking a snapshot, makes all later revisions exceed this one',
-    isImport: '`true`: it keeps nothing, and the timers and sends of ordered objects wait while it lasts'
+    isImport:
+      '`true`: it keeps nothing, and the timers and sends of ordered objects wait while it lasts'
   },
-  answer: { id: 'identifies the snapshot', isIntact: 'whether all groups have had it since it began' },
+  answer: {
+    id: 'identifies the snapshot',
+    isIntact: 'whether all groups have had it since it began'
+  },
   errors: ['a body', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
   example: `${JSON_POST} http://127.0.0.1:7070/v1/cuts -d '{"leaseMs": 60000}'`
 }
@@ -108,7 +112,10 @@ const SENDS: RouteDescription = {
 export function outboxRoutes(ordered: OrderedObjects): Route[] {
   return [
     jsonRoute('POST', `${ORDERED_PATH}/cancel`, CANCEL, async ({ call }) => {
-      const options = readProperties(call, 'cancelling needs a body: {}, or {"id": …}') as CancelOptions
+      const options = readProperties(
+        call,
+        'cancelling needs a body: {}, or {"id": …}'
+      ) as CancelOptions
       return { cancelled: await ordered.cancel(readKey(call), options) }
     }),
     jsonRoute('GET', '/v1/sends/failed', FAILED, ({ query }) => ordered.failed.list(query)),
@@ -119,13 +126,18 @@ export function outboxRoutes(ordered: OrderedObjects): Route[] {
       const filter = readProperties(call, 'discarding needs a body, such as {"to": …}')
       return { discarded: await ordered.failed.discard(filter) }
     }),
-    jsonRoute('GET', '/v1/sends/traffic', TRAFFIC, async () => ({ counts: await ordered.traffic() })),
+    jsonRoute('GET', '/v1/sends/traffic', TRAFFIC, async () => ({
+      counts: await ordered.traffic()
+    })),
     jsonRoute('POST', '/v1/cuts', CUTS, ({ call }) => {
       const options = readProperties(call, 'a consistent snapshot needs a body: {"leaseMs": …}')
       return ordered.cut(options as unknown as CutOptions)
     }),
     jsonRoute('POST', '/v1/sends', SENDS, async ({ call }) => {
-      const { sends, dryRun = false } = readProperties(call, 'an import needs a body: {"sends": […]}')
+      const { sends, dryRun = false } = readProperties(
+        call,
+        'an import needs a body: {"sends": […]}'
+      )
       await ordered.importSends(sends as ExportedSend[], { dryRun: dryRun !== false })
       return {}
     })

@@ -20,7 +20,8 @@ const EXAMPLE_ENTRY: SignedEntry = {
   seq: 1,
   kind: 'value',
   body: '42',
-  signature: 'c5-ARXHuhh77Gq-nExmZBPQ0ZEYdOTsbhNQJFcfT4_YAMtBUMrMwQno1BXaDr0FItjyXHwuM6bJeT884I9ZCAg'
+  signature:
+    'c5-ARXHuhh77Gq-nExmZBPQ0ZEYdOTsbhNQJFcfT4_YAMtBUMrMwQno1BXaDr0FItjyXHwuM6bJeT884I9ZCAg'
 }
 const ENTRIES =
   'the [signed entries](protocols.md#entries-of-owned-keys) that the key has, the earliest first'
@@ -89,7 +90,10 @@ export function ownedRoutes(owned: OwnedEntries, stopping: AbortSignal): Route[]
     readQuery(call)
     const key = readKey(call)
     const signal = AbortSignal.any([stopping, call.signal()])
-    return changesAnswer(call, owned.watch(key, { address: call.address, signal, ...sharingResults(call) }))
+    return changesAnswer(
+      call,
+      owned.watch(key, { address: call.address, signal, ...sharingResults(call) })
+    )
   }
   return [
     jsonRoute('GET', PATH, GET, async ({ call, query }) => {
@@ -100,7 +104,9 @@ export function ownedRoutes(owned: OwnedEntries, stopping: AbortSignal): Route[]
       const { entries = [] } = readProperties(call, 'the body is JSON such as {"entries": […]}')
       // The node checks their form, and counts what it refuses.
       return {
-        entries: await owned.write(readKey(call), entries as SignedEntry[], { address: call.address })
+        entries: await owned.write(readKey(call), entries as SignedEntry[], {
+          address: call.address
+        })
       }
     }),
     { method: 'GET', path: `${PATH}/watch`, about: WATCH_OWNED, answer: watch }

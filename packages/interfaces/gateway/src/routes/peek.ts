@@ -31,7 +31,9 @@ export async function peek(
   if (plain !== undefined) return plain
 
   const { versions, context, revision } = await node.inspect(key)
-  const live = versions.filter(({ kind, expiresAt = Infinity }) => kind === 'value' && expiresAt > wallMs())
+  const live = versions.filter(
+    ({ kind, expiresAt = Infinity }) => kind === 'value' && expiresAt > wallMs()
+  )
   const hashes = live.map(({ codeHash = NO_CODE_PIN }) => codeHash)
   const { ownedBy } = options
   if (ownedBy !== undefined && live.some((version) => version.ownedBy !== ownedBy))

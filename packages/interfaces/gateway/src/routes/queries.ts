@@ -1,7 +1,12 @@
 // The routes that call and watch the query functions of a class, which visitors may use like its methods (methods.ts), and those by which
 // operators read any index directly.
 
-import { dateOfText, type IndexDefinition, type IndexFilter, type IndexQuery } from '@halley/class-model'
+import {
+  dateOfText,
+  type IndexDefinition,
+  type IndexFilter,
+  type IndexQuery
+} from '@halley/class-model'
 import { isPlainObject, PAYLOAD_BYTES, type Value, withValueOnly } from '@halley/model'
 import type { Classes } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
@@ -114,7 +119,8 @@ const PAGE: RouteDescription = {
   answer: {
     items: 'a list. Each item has the `id` of the instance, and its `fields`',
     next: 'present if there is another page',
-    isPartial: 'present if the page is not full because it has scanned as many entries as one query may',
+    isPartial:
+      'present if the page is not full because it has scanned as many entries as one query may',
     ...REMARKS
   },
   example: "'http://127.0.0.1:7070/v1/indexes/lot/ending?limit=20'"
@@ -127,9 +133,15 @@ export function queryRoutes(classes: Classes, stopping: AbortSignal): Route[] {
   return [
     jsonRoute('POST', path, CALL, (asked) => callQuery(classes, asked)),
     { method: 'GET', path, about: WATCH, answer: (call) => watchQuery(classes, call, stopping) },
-    jsonRoute('GET', indexes, STATUS, async ({ name }) => ({ indexes: await classes.indexes(name) })),
+    jsonRoute('GET', indexes, STATUS, async ({ name }) => ({
+      indexes: await classes.indexes(name)
+    })),
     jsonRoute('GET', `${indexes}/:index`, PAGE, async ({ name, call }) => {
-      const page = await classes.query(name, call.params[1] ?? '', await readIndexQuery(classes, call))
+      const page = await classes.query(
+        name,
+        call.params[1] ?? '',
+        await readIndexQuery(classes, call)
+      )
       return jsonWriterFor(call)(page as unknown as Value) as object
     }),
     jsonRoute('GET', `${indexes}/:index/count`, COUNT, async ({ name, call }) =>
@@ -154,18 +166,22 @@ async function callQuery(classes: Classes, { call, query }: Asked): Promise<obje
 
 function watchQuery(classes: Classes, call: Call, stopping: AbortSignal): Answer {
   const [name = '', called = ''] = call.params
-  return watchAnswer(call, stopping, (args, options) => classes.watchQuery(name, called, args, options))
+  return watchAnswer(call, stopping, (args, options) =>
+    classes.watchQuery(name, called, args, options)
+  )
 }
 
 async function readIndexQuery(classes: Classes, call: Call): Promise<IndexQuery> {
   const [name, index = ''] = call.params
   const query = readQuery(call)
   const { limit, after, filter } = query
-  if (limit !== undefined && !/^\d{1,9}$/.test(limit)) throw invalid('"limit" has to be a whole number')
+  if (limit !== undefined && !/^\d{1,9}$/.test(limit))
+    throw invalid('"limit" has to be a whole number')
   const where = parseValue(query.where ?? '{}', 'the parameter "where"')
   if (!isPlainObject(where)) throw invalid('"where" has to be an object, such as {"seller":"ann"}')
   const { versions = [] } = (await classes.list()).find((view) => view.name === name) ?? {}
-  const { types = {} } = versions.findLast(({ indexes }) => indexes?.[index])?.indexes?.[index] ?? {}
+  const { types = {} } =
+    versions.findLast(({ indexes }) => indexes?.[index])?.indexes?.[index] ?? {}
   const entries = Object.entries(where).map(([field, value]) => [
     field,
     types[field] === 'date' ? withDates(value) : value
@@ -196,7 +212,9 @@ function filterWithDates(filter: unknown, types: NonNullable<IndexDefinition['ty
 function withDates(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withDates)
   if (isPlainObject(value))
-    return Object.fromEntries(Object.entries(value).map(([name, bound]) => [name, withDates(bound)]))
+    return Object.fromEntries(
+      Object.entries(value).map(([name, bound]) => [name, withDates(bound)])
+    )
   if (typeof value !== 'string') return value
   const date = dateOfText(value)
   if (date !== undefined) return date

@@ -17,7 +17,8 @@ const RELEASE = {
   page: 'if it has one: its `hash`, and the numbers of its `files` and `bytes`',
   retiredPages:
     'if pages of older releases are kept for [open tabs](../build/pages.md#open-tabs): the `hash` of each, and `at`, when its release left the list',
-  owner: 'the public key of the [owner](../build/deploying.md#owners) of all releases, if they have one'
+  owner:
+    'the public key of the [owner](../build/deploying.md#owners) of all releases, if they have one'
 }
 const FILES = `for each file: its \`path\`, such as \`assets/index.js\`, its \`bytes\`, and the SHA-256 of its \`pieces\`, which have ${PAGE_LIMITS.pieceBytes} bytes, apart from the last`
 const JSON_BODY = "-H 'content-type: application/json' -d"
@@ -26,7 +27,8 @@ const LIST: RouteDescription = {
   does: 'Lists the last ten [releases](../build/pages.md#releases) of the application.',
   right: 'read',
   answer: {
-    releases: 'a list, oldest first. Each item is the response of its deploy, and may have `isRolledBack`'
+    releases:
+      'a list, oldest first. Each item is the response of its deploy, and may have `isRolledBack`'
   },
   errors: ['NO_MAJORITY']
 }
@@ -63,7 +65,8 @@ const ADD: RouteDescription = {
   },
   headers: OWNER_HEADER,
   body: {
-    classes: 'names of classes and workflows that are deployed already, besides those of the current release',
+    classes:
+      'names of classes and workflows that are deployed already, besides those of the current release',
     page: `${FILES}. \`null\` for no page. Default: the current one`
   },
   statuses: { 200: 'all nodes serve it from now on' },
@@ -97,7 +100,10 @@ export function releaseRoutes(releases: Releases): Route[] {
       hash: await releases.upload(readPiece(call))
     })),
     jsonRoute('POST', path, ADD, ({ call, query: { returnTo } }) => {
-      const { classes = [], page } = readProperties(call, 'the body is JSON such as {"classes": ["seats"]}')
+      const { classes = [], page } = readProperties(
+        call,
+        'the body is JSON such as {"classes": ["seats"]}'
+      )
       if (!Array.isArray(classes) || classes.some((name) => typeof name !== 'string'))
         throw invalid('"classes" has to be a list of names')
       if (page !== undefined && page !== null && !Array.isArray(page))
@@ -109,7 +115,9 @@ export function releaseRoutes(releases: Releases): Route[] {
         ...(returnTo !== undefined && { returnTo: Number(returnTo) })
       })
     }),
-    jsonRoute('POST', `${path}/rollback`, ROLLBACK, ({ call }) => releases.rollback(readOwner(call)))
+    jsonRoute('POST', `${path}/rollback`, ROLLBACK, ({ call }) =>
+      releases.rollback(readOwner(call))
+    )
   ]
 }
 

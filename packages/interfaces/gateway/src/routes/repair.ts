@@ -14,13 +14,17 @@ const REPAIR: RouteDescription = {
     key: 'read all homes of this key, and send each the versions that it lacks',
     all: '`true`, instead of `key`: compare all copies at this node with those of the other homes'
   },
-  statuses: { 200: 'the copies of the key were compared', 202: 'the comparison of everything has begun' },
+  statuses: {
+    200: 'the copies of the key were compared',
+    202: 'the comparison of everything has begun'
+  },
   answer: {
     key: 'the key of the request',
     homes: 'number of nodes that are responsible for it',
     repaired: 'number of homes that lacked versions and have them now',
     failed: 'number of homes that did not answer, or did not store what they lacked',
-    exchanges: 'with status 202, instead of the others: number of exchanges with other homes that are due'
+    exchanges:
+      'with status 202, instead of the others: number of exchanges with other homes that are due'
   },
   errors: ['a body', 'the nodes that hold the object', 'KEY_INVALID'],
   example: `-X POST http://127.0.0.1:7070/v1/repair -H 'content-type: application/json' -d '{"key": "colour"}'`
@@ -30,7 +34,10 @@ const COMPACT: RouteDescription = {
   does: 'Frees the disk space of deleted objects while the node keeps serving. The disk needs space for a copy of the remaining objects. The response is sent when the compaction has finished.',
   right: 'operate',
   statuses: { 200: 'the database is compact' },
-  answer: { databaseBytes: 'size of the database', freedBytes: 'the number of bytes by which it has shrunk' },
+  answer: {
+    databaseBytes: 'size of the database',
+    freedBytes: 'the number of bytes by which it has shrunk'
+  },
   errors: ['COMPACTION_REFUSED'],
   example: '-X POST http://127.0.0.1:7070/v1/compact'
 }
@@ -45,6 +52,7 @@ export function repairRoutes(node: HalleyNode): Route[] {
 async function repair(node: HalleyNode, call: Call): Promise<Answer> {
   const { key, all } = readProperties(call, 'a repair needs a body: {"key": KEY}, or {"all": true}')
   if (all === true && key === undefined) return { status: 202, body: await node.repair() }
-  if (all !== undefined || key === undefined) throw invalid('send either {"key": KEY} or {"all": true}')
+  if (all !== undefined || key === undefined)
+    throw invalid('send either {"key": KEY} or {"all": true}')
   return { status: 200, body: { key, ...(await node.repair(parseKey(key))) } }
 }

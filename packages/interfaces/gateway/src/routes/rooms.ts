@@ -38,9 +38,20 @@ const JOIN: RouteDescription = {
       'with `true`, the client does not join. After a refusal with `details.reads` in this session, the request fails with `NOT_JOINED` when those reads or the class change. Default: `false`'
   },
   assumedType: 'application/json',
-  statuses: { 200: 'the class has admitted the client', 400: 'the request is not on a WebSocket, as here' },
+  statuses: {
+    200: 'the class has admitted the client',
+    400: 'the request is not on a WebSocket, as here'
+  },
   answer: { updates: 'what has happened in the room, in order' },
-  errors: ['a body', 'a key', 'a class', 'a method', 'a handler', 'a user who signs in', 'ROOMS_EXCEEDED'],
+  errors: [
+    'a body',
+    'a key',
+    'a class',
+    'a method',
+    'a handler',
+    'a user who signs in',
+    'ROOMS_EXCEEDED'
+  ],
   example: "http://127.0.0.1:7070/v1/rooms/board/plans -d '{}'"
 }
 

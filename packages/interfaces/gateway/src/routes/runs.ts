@@ -4,7 +4,13 @@ import { boxedFromJson, PAYLOAD_BYTES, parseDuration, type Value, WAIT_MS } from
 import { type Classes, HalleyError, type JournalPage, type RunFilter, type RunStatus } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
-import { callerOptions, invalid, jsonOf, readProperties, readQuery } from '../parsing/read-request.ts'
+import {
+  callerOptions,
+  invalid,
+  jsonOf,
+  readProperties,
+  readQuery
+} from '../parsing/read-request.ts'
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
 import { jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
 import { jsonRoute } from './json-route.ts'
@@ -93,7 +99,8 @@ const START: RouteDescription = {
     ...FORBIDDEN
   },
   answer: {
-    isNew: 'whether this request has started the run. With `wait`, the properties of its status follow'
+    isNew:
+      'whether this request has started the run. With `wait`, the properties of its status follow'
   },
   errors: [...COMMAND.errors, 'TOO_MANY_INSTANCES', 'DURATION_INVALID'],
   example: `${EXAMPLE}/invoice-7 -d '[120]'`
@@ -107,7 +114,11 @@ const READ_STATUS: RouteDescription = {
   path: PATH,
   query: { ...WAIT, ...ACTING_QUERY },
   headers: HEADERS,
-  statuses: { 200: 'there is such a run; `state` says whether it has ended', ...FORBIDDEN, ...UNKNOWN },
+  statuses: {
+    200: 'there is such a run; `state` says whether it has ended',
+    ...FORBIDDEN,
+    ...UNKNOWN
+  },
   answer: STATUS,
   errors: ['a key', 'a class', 'a user who signs in', 'METHOD_UNKNOWN', 'BUSY', 'DURATION_INVALID'],
   example: `'${EXAMPLE}/invoice-7?wait=1s'`
@@ -275,7 +286,10 @@ export function runRoutes(classes: Classes, stopping: AbortSignal): Route[] {
     },
     route('POST', '/signals/:signal', SIGNAL, async (run) => {
       const { params, body } = run.call
-      await run.invoke('signal', [params[2], body === undefined ? null : boxedFromJson(jsonOf(body))])
+      await run.invoke('signal', [
+        params[2],
+        body === undefined ? null : boxedFromJson(jsonOf(body))
+      ])
       return run.answer({})
     }),
     route('POST', '/cancel', CANCEL, async (run) => {
@@ -297,8 +311,16 @@ export function runRoutes(classes: Classes, stopping: AbortSignal): Route[] {
       const offset = wholeNumber('offset', run.query.offset)
       return run.answer(await run.invoke('journal', [{ next, offset }]))
     }),
-    jsonRoute('GET', '/v1/workflows/:workflow', LIST, ({ name, query: { state, limit = '100', next } }) =>
-      classes.runs(name, { state: state as RunFilter | undefined, limit: wholeNumber('limit', limit), next })
+    jsonRoute(
+      'GET',
+      '/v1/workflows/:workflow',
+      LIST,
+      ({ name, query: { state, limit = '100', next } }) =>
+        classes.runs(name, {
+          state: state as RunFilter | undefined,
+          limit: wholeNumber('limit', limit),
+          next
+        })
     ),
     jsonRoute('GET', '/v1/workflows', COUNT, ({ query }) => count(classes, query.name))
   ]
@@ -325,14 +347,19 @@ class AskedRun {
     if (this.#waitMs > WAIT_MS) throw invalid(`"wait" is at most ${WAIT_MS / 60_000} minutes`)
     // A signature covers one call, and these routes make several.
     if (call.headers['halley-proof'] !== undefined)
-      throw invalid('a signed request goes to a method of the run: /v1/classes/{workflow}/{id}/{method}')
+      throw invalid(
+        'a signed request goes to a method of the run: /v1/classes/{workflow}/{id}/{method}'
+      )
   }
 
   get isWaiting(): boolean {
     return this.#waitMs > 0
   }
 
-  async invoke<T extends object>(method: string, args: readonly (Value | undefined)[] = []): Promise<T> {
+  async invoke<T extends object>(
+    method: string,
+    args: readonly (Value | undefined)[] = []
+  ): Promise<T> {
     const [name = '', id = ''] = this.call.params
     const options = this.call.method === 'POST' ? readCall(this.call, this.query) : {}
     return (await this.#classes.call(name, id, method, args, options)).value as T
@@ -356,7 +383,8 @@ class AskedRun {
     try {
       for await (const seen of this.#classes.watch(name, id, 'status', [], options)) {
         const isUnknown = seen.error?.code === 'RUN_UNKNOWN'
-        if (seen.error?.code === 'RUN_FORBIDDEN' || (isUnknown && status !== undefined)) throw seen.error
+        if (seen.error?.code === 'RUN_FORBIDDEN' || (isUnknown && status !== undefined))
+          throw seen.error
         // The timer starts with the first result, and again with the first status, because a run that is unknown at first gets a shorter wait.
         if (status === undefined && (seen.value !== undefined || timer === undefined)) {
           clearTimeout(timer)
@@ -370,7 +398,8 @@ class AskedRun {
     } finally {
       clearTimeout(timer)
     }
-    if (status === undefined) throw error ?? new HalleyError('STOPPING', 'this node is shutting down')
+    if (status === undefined)
+      throw error ?? new HalleyError('STOPPING', 'this node is shutting down')
     return status
   }
 
@@ -380,7 +409,10 @@ class AskedRun {
 }
 
 async function start(run: AskedRun): Promise<Answer> {
-  const { isNew } = await run.invoke<{ isNew: boolean }>('start', readArguments(run.call, run.query))
+  const { isNew } = await run.invoke<{ isNew: boolean }>(
+    'start',
+    readArguments(run.call, run.query)
+  )
   return run.answer({ isNew, ...(run.isWaiting && (await run.status())) }, isNew ? 201 : 200)
 }
 
@@ -425,5 +457,8 @@ function wholeNumber(name: string, text = '0'): number {
 function refusalOf(error: unknown): Answer {
   if (!(error instanceof HalleyError) || !Object.hasOwn(REFUSALS, error.code)) throw error
   const { code, message, details } = error
-  return { status: REFUSALS[code] as number, body: { error: { code, message, method: details.method } } }
+  return {
+    status: REFUSALS[code] as number,
+    body: { error: { code, message, method: details.method } }
+  }
 }

@@ -112,7 +112,10 @@ export function withPatches(
 }
 
 /** @param doubtful the tag of a state whose value the client may have in another form */
-async function* patched(states: AsyncIterable<State>, doubtful: unknown): AsyncGenerator<State, void, void> {
+async function* patched(
+  states: AsyncIterable<State>,
+  doubtful: unknown
+): AsyncGenerator<State, void, void> {
   let last: SharedResult | undefined
   for await (const state of states) {
     if (state.error !== undefined) {

@@ -6,10 +6,14 @@ import type { JsonWriter } from './json-forms.ts'
 
 export const SIBLING_FIELDS = {
   siblings: 'if there are concurrent versions: `value`, `version` and `ownedBy` of each',
-  isConflict: 'with `siblings`: `true` if there is no `value`, and `false` if the last of them is the value'
+  isConflict:
+    'with `siblings`: `true` if there is no `value`, and `false` if the last of them is the value'
 }
 
-export function siblingFields({ siblings = [], isConflict, context }: GetResult, toJson: JsonWriter): object {
+export function siblingFields(
+  { siblings = [], isConflict, context }: GetResult,
+  toJson: JsonWriter
+): object {
   const all = siblings.map((sibling) => ({ ...sibling, value: toJson(sibling.value) }))
   if (!isConflict) return { siblings: all, isConflict: false }
   const { code, message, details } = conflictAt(context)

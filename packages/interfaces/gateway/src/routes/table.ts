@@ -27,7 +27,8 @@ export class RouteTable {
     this.all = routes
     this.#entries = routes.flatMap((route) => {
       const parts = route.path.split('/')
-      const methods = route.method === 'GET' && !route.about.isEndless ? ['GET', 'HEAD'] : [route.method]
+      const methods =
+        route.method === 'GET' && !route.about.isEndless ? ['GET', 'HEAD'] : [route.method]
       const paramsAt = parts.flatMap((part, at) => (part.startsWith(':') ? [at] : []))
       return methods.map((method) => ({ method, parts, paramsAt, route }))
     })

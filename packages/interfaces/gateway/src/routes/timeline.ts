@@ -65,8 +65,10 @@ export class Timeline {
     if (item === undefined) return
     // A streamed response has its head in the first of several outcomes.
     if (item.kind !== 'fetch') Object.assign(item, detailOf(value))
-    else if (value !== undefined) Object.assign(item, { detail: showResponse(value as ResponseHead, body) })
-    if (error !== undefined) Object.assign(item, { detail: shortened(`${error.message} (${error.code})`) })
+    else if (value !== undefined)
+      Object.assign(item, { detail: showResponse(value as ResponseHead, body) })
+    if (error !== undefined)
+      Object.assign(item, { detail: shortened(`${error.message} (${error.code})`) })
     const isRefused = item.kind === 'fetch' && /^[45]/.test(item.detail ?? '')
     const hasFailed = isRetried || error !== undefined || isRefused
     if (isRetried || !more) this.#end(step, at, () => (hasFailed ? 'failed' : 'done'))
@@ -74,7 +76,10 @@ export class Timeline {
     if (isRetried) this.#begin({ step, kind: item.kind, name: item.name }, at)
   }
 
-  #begin({ step, kind, name, until }: Omit<JournalEntry['began'][number], 'digest'>, at: number): void {
+  #begin(
+    { step, kind, name, until }: Omit<JournalEntry['began'][number], 'digest'>,
+    at: number
+  ): void {
     const item: TimelineItem = { step, kind, name, at, state: 'pending', ...defined({ until }) }
     this.#items.push(item)
     this.#pending.set(step, item)
@@ -88,7 +93,10 @@ export class Timeline {
 }
 
 /** The state of a step that has ended without an outcome of its own, judged by the entry that ended it. */
-function stateAfter({ kind, until = Infinity }: TimelineItem, { type, at }: JournalEntry): StepState {
+function stateAfter(
+  { kind, until = Infinity }: TimelineItem,
+  { type, at }: JournalEntry
+): StepState {
   const isDue = type === 'timer' && until <= at
   if (kind === 'sleep') return isDue ? 'done' : 'aborted'
   if (kind !== 'receive' || type === 'cancel') return 'aborted'
@@ -96,7 +104,9 @@ function stateAfter({ kind, until = Infinity }: TimelineItem, { type, at }: Jour
 }
 
 function showResponse({ status, statusText }: ResponseHead, body: Uint8Array | undefined): string {
-  const text = new TextDecoder().decode(body?.subarray(0, 4 * DETAIL_CHARACTERS)).replace(/\s+/g, ' ')
+  const text = new TextDecoder()
+    .decode(body?.subarray(0, 4 * DETAIL_CHARACTERS))
+    .replace(/\s+/g, ' ')
   return shortened([status, statusText, text].filter(Boolean).join(' ').trim())
 }
 
@@ -107,5 +117,7 @@ function detailOf(value: unknown): Pick<TimelineItem, 'detail'> {
 }
 
 function shortened(text: string): string {
-  return text.length > DETAIL_CHARACTERS ? `${text.slice(0, DETAIL_CHARACTERS).toWellFormed()}…` : text
+  return text.length > DETAIL_CHARACTERS
+    ? `${text.slice(0, DETAIL_CHARACTERS).toWellFormed()}…`
+    : text
 }

@@ -64,7 +64,8 @@ const LIST = { list: '`allow` or `deny`' }
 const LINES = 'a list of info-hashes or magnet links, or a string with one on each line'
 const COUNT = {
   count: 'how many info-hashes the list has now',
-  denied: 'for `allow`: how many of the given ones stay refused because they are on the deny list, if any'
+  denied:
+    'for `allow`: how many of the given ones stay refused because they are on the deny list, if any'
 }
 const PAGE = {
   after: 'the `next` of the previous page. Default: from the start',
@@ -288,15 +289,26 @@ export function trackerRoutes(control: () => TrackerControl | undefined): Route[
       tracker().deploy(readInput(call, '{"code": "…"}').code)
     ),
     jsonRoute('DELETE', `${path}/object`, REMOVE_OBJECT, () => tracker().removeObject()),
-    jsonRoute('GET', list, HASHES, ({ name, query }) => tracker().listHashes(name, readPaging(query))),
-    jsonRoute('PUT', list, REPLACE, ({ name, call }) => tracker().replaceList(name, readHashes(call))),
+    jsonRoute('GET', list, HASHES, ({ name, query }) =>
+      tracker().listHashes(name, readPaging(query))
+    ),
+    jsonRoute('PUT', list, REPLACE, ({ name, call }) =>
+      tracker().replaceList(name, readHashes(call))
+    ),
     jsonRoute('POST', list, CHANGE, ({ name, call }) =>
-      tracker().changeList(name, readListsBody(call, 'this needs a JSON body, such as {"add": ["…"]}'))
+      tracker().changeList(
+        name,
+        readListsBody(call, 'this needs a JSON body, such as {"add": ["…"]}')
+      )
     ),
     jsonRoute('GET', `${path}/keys`, KEYS, ({ query }) => tracker().listKeys(readPaging(query))),
-    jsonRoute('POST', `${path}/keys`, ADD_KEY, ({ call }) => tracker().addKey(readInput(call, '{}'))),
+    jsonRoute('POST', `${path}/keys`, ADD_KEY, ({ call }) =>
+      tracker().addKey(readInput(call, '{}'))
+    ),
     jsonRoute('GET', `${path}/keys/:passkey`, SHOW_KEY, ({ name }) => tracker().showKey(name)),
-    jsonRoute('DELETE', `${path}/keys/:passkey`, REVOKE_KEY, ({ name }) => tracker().revokeKey(name)),
+    jsonRoute('DELETE', `${path}/keys/:passkey`, REVOKE_KEY, ({ name }) =>
+      tracker().revokeKey(name)
+    ),
     jsonRoute('GET', `${path}/feed`, FEED, ({ query }) => tracker().readFeed(readPaging(query)))
   ]
 }
@@ -304,7 +316,8 @@ export function trackerRoutes(control: () => TrackerControl | undefined): Route[
 function findSwarms(tracker: TrackerControl, query: Record<string, string>): Promise<object> {
   const { infoHash, all = 'false', after } = query
   if (infoHash !== undefined) {
-    if (Object.keys(query).length > 1) throw invalid('"infoHash" cannot be combined with other parameters')
+    if (Object.keys(query).length > 1)
+      throw invalid('"infoHash" cannot be combined with other parameters')
     return tracker.countSwarms(infoHash.split(','))
   }
   if (all !== 'true' && all !== 'false') throw invalid('"all" has to be true or false')
@@ -318,7 +331,8 @@ function readInput(call: Call, example: string): Input {
 
 function readHashes(call: Call): unknown {
   if (call.body?.type === 'code') return call.body.text
-  return readListsBody(call, 'the body is empty; to empty the list, send {"hashes": []} as JSON').hashes
+  return readListsBody(call, 'the body is empty; to empty the list, send {"hashes": []} as JSON')
+    .hashes
 }
 
 function readPaging(query: Record<string, string>, unset = 1_000): Paging {

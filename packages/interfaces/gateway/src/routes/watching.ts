@@ -57,7 +57,11 @@ export const WATCH: RouteDescription = {
 }
 
 /** @param stopping ends all watches */
-export function watchRoute(path: string, store: Pick<HalleyNode, 'watch'>, stopping: AbortSignal): Route {
+export function watchRoute(
+  path: string,
+  store: Pick<HalleyNode, 'watch'>,
+  stopping: AbortSignal
+): Route {
   const answer: Route['answer'] = (call) => {
     const changes = store.watch(readKey(call), {
       ...readWatch(call),
@@ -70,7 +74,10 @@ export function watchRoute(path: string, store: Pick<HalleyNode, 'watch'>, stopp
 }
 
 export function changesAnswer(call: Call, changes: AsyncIterable<Change>): Answer {
-  return { status: 200, changes: withPatches(call, 'version', statesOf(changes, jsonWriterFor(call))) }
+  return {
+    status: 200,
+    changes: withPatches(call, 'version', statesOf(changes, jsonWriterFor(call)))
+  }
 }
 
 async function* statesOf(

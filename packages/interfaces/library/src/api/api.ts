@@ -136,7 +136,10 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
    * never the last one. The loop ends when the node stops, or when `signal` is aborted.
    * @throws HalleyError KEY_INVALID, …, when the loop begins
    */
-  watch<T = Value, _P = Value>(key: string, options?: WatchOptions): AsyncGenerator<Change<T>, void, void>
+  watch<T = Value, _P = Value>(
+    key: string,
+    options?: WatchOptions
+  ): AsyncGenerator<Change<T>, void, void>
   /** `watch` with a payload of your own type. */
   watch<T = Value, P = Value>(
     key: string,
@@ -214,7 +217,11 @@ export interface HalleyNode<Services extends ServiceMap = ServiceMap> {
    * @returns no versions if all had expired, and nothing was written
    * @throws HalleyError PRECONDITION_FAILED with `ifAbsent`, if there is an object
    */
-  import(key: string, versions: readonly ExportedVersion[], options?: ImportOptions): Promise<WriteResult>
+  import(
+    key: string,
+    versions: readonly ExportedVersion[],
+    options?: ImportOptions
+  ): Promise<WriteResult>
   /** The nodes that this one knows, as `halley peers` shows them. */
   peers(): PeerView[]
   /**
@@ -319,7 +326,10 @@ export interface OrderedObjects extends ObjectStore {
    * Takes the `sends` of an export, in order and after all its objects. Hold a `cut` with `isImport` for the whole import: timers then
    * wait, and a send that is imported twice is recognised.
    */
-  importSends(sends: readonly ExportedSend[], options?: Pick<ImportOptions, 'dryRun'>): Promise<void>
+  importSends(
+    sends: readonly ExportedSend[],
+    options?: Pick<ImportOptions, 'dryRun'>
+  ): Promise<void>
   /**
    * Begins, renews or ends a consistent snapshot: the ordered objects as of now stay in the databases, where
    * a restore finds them. `export` takes its own.

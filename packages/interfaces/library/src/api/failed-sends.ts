@@ -87,7 +87,8 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
     const isValid =
       [key, to].every((text) => text === undefined || typeof text === 'string') &&
       (id === undefined || isSendId(id))
-    if (!isValid) throw invalidRequest('"key" is the key of a sender, "id" the id of a send, and "to" a name')
+    if (!isValid)
+      throw invalidRequest('"key" is the key of a sender, "id" the id of a send, and "to" a name')
     const sender = key === undefined ? undefined : orderedKey(checked(() => parseKey(key)))
     // A cursor is `GROUP`, or `GROUP-SERIAL` to continue after that send.
     const [, first, cursor] = /^(\d{1,4})(?:-([0-9a-f]{14}))?$/.exec(next ?? '0') ?? []
@@ -111,7 +112,9 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
 
   async function withContent(group: number, letter: Letter): Promise<FailedSend> {
     // A page begins after a given serial number, so ask for the page after the preceding number.
-    const before = (BigInt(`0x${letter.serial}`) - 1n).toString(16).padStart(letter.serial.length, '0')
+    const before = (BigInt(`0x${letter.serial}`) - 1n)
+      .toString(16)
+      .padStart(letter.serial.length, '0')
     const [found] = (await pageOf(group, before, true)).letters
     if (found?.serial !== letter.serial) return summaryOf(letter)
     const { args, options } = exportedSend(found)
@@ -119,7 +122,12 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
   }
 
   /** The matching letters, by group. All are found before any is changed, so that a send which fails again meanwhile is not resent twice. */
-  async function selected({ key, id, to, all = false }: FailedFilter): Promise<Map<number, Letter[]>> {
+  async function selected({
+    key,
+    id,
+    to,
+    all = false
+  }: FailedFilter): Promise<Map<number, Letter[]>> {
     if (typeof all !== 'boolean' || (!all && [key, id, to].every((part) => part === undefined)))
       throw invalidRequest('name a "key", an "id" or "to", or say "all": true')
     const byGroup = new Map<number, Letter[]>()
@@ -129,7 +137,10 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
   }
 
   /** Asks for a change of the letters, a page at a time. Resolves to the number that were changed. */
-  async function change(letters: Letter[], askFor: (serials: string[]) => Promise<{ count: number }>) {
+  async function change(
+    letters: Letter[],
+    askFor: (serials: string[]) => Promise<{ count: number }>
+  ) {
     let count = 0
     for (let at = 0; at < letters.length; at += PAGE_SENDS) {
       const serials = letters.slice(at, at + PAGE_SENDS).map(({ serial }) => serial)
@@ -144,7 +155,9 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
       const sends: FailedSend[] = []
       for await (const { group, letters, following } of pages(listing)) {
         for (const letter of letters)
-          sends.push(listing.id === undefined ? summaryOf(letter) : await withContent(group, letter))
+          sends.push(
+            listing.id === undefined ? summaryOf(letter) : await withContent(group, letter)
+          )
         if (sends.length >= LISTED) return { sends, next: following }
       }
       return { sends }

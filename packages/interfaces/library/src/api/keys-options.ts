@@ -22,7 +22,10 @@ export function checkKeysOptions(options: KeysOptions): Required<Omit<KeysOption
   refuseUnknown('keys', options, { prefix: true, after: true, limit: true, partial: true })
   const { prefix = '', after = '', limit = DEFAULT_LIMIT } = options
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_KEYS)
-    throw new ModelError('REQUEST_INVALID', `"limit" has to be a whole number from 1 to ${MAX_KEYS}`)
+    throw new ModelError(
+      'REQUEST_INVALID',
+      `"limit" has to be a whole number from 1 to ${MAX_KEYS}`
+    )
   for (const text of [prefix, after]) if (text !== '') parseKey(text)
   return { prefix, after, limit }
 }

@@ -33,7 +33,11 @@ const YIELD_EVERY_BYTES = 1024 * 1024
 const PAGE_BYTES = 64 * YIELD_EVERY_BYTES
 
 /** @throws ModelError KEY_INVALID, REQUEST_INVALID; StorageError CLOSED */
-export async function listKeys(storage: Storage, options: KeysOptions, now: Millis): Promise<KeysPage> {
+export async function listKeys(
+  storage: Storage,
+  options: KeysOptions,
+  now: Millis
+): Promise<KeysPage> {
   const { prefix, after, limit } = checkKeysOptions(options)
   // A caller that awaits one short page after the other would never yield to the event loop.
   if (after !== '') await setImmediate()
@@ -45,8 +49,12 @@ export async function listKeys(storage: Storage, options: KeysOptions, now: Mill
     last = key
   }
   let [bytes, yieldAt] = [0, YIELD_EVERY_BYTES]
-  const onCorrupt = (corrupt: { readonly key: Uint8Array }): void => damaged(keyFromBytes(corrupt.key))
-  for (const { key: name, value } of storage.scan('record', { ...spanOf(prefix, after), onCorrupt })) {
+  const onCorrupt = (corrupt: { readonly key: Uint8Array }): void =>
+    damaged(keyFromBytes(corrupt.key))
+  for (const { key: name, value } of storage.scan('record', {
+    ...spanOf(prefix, after),
+    onCorrupt
+  })) {
     const key = keyFromBytes(name)
     const record = unlessInvalid(() => readCopy(value).record)
     const found = record && listed(key, record, now)

@@ -14,7 +14,8 @@ export class LintWorker {
   async warningsOf(code: string): Promise<Warning[]> {
     clearTimeout(this.#idle)
     // The options of the process, such as an inline script, make no sense for a thread.
-    const worker = this.#worker ?? new Worker(new URL('./lint-thread.ts', import.meta.url), { execArgv: [] })
+    const worker =
+      this.#worker ?? new Worker(new URL('./lint-thread.ts', import.meta.url), { execArgv: [] })
     // A thread that fails has ended, and is not used again.
     this.#worker = undefined
     worker.ref()

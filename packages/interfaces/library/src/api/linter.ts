@@ -21,7 +21,11 @@ export class Linter {
   #worker: LintWorker | undefined
 
   around(store: Writes, kind?: { readonly isOrdered: boolean }): Writes {
-    return withWarnings(store, (code, options) => this.#cache.get(code) ?? this.#inTurn(code, options), kind)
+    return withWarnings(
+      store,
+      (code, options) => this.#cache.get(code) ?? this.#inTurn(code, options),
+      kind
+    )
   }
 
   async #inTurn(code: string, { address, signal }: PutOptions): Promise<Findings> {

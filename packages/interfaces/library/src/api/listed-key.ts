@@ -24,5 +24,11 @@ export function listed(key: Key, record: ObjectRecord, now: Millis): ListedKey |
   if (latest === undefined) return undefined
   const { state, code, writtenAt } = latest
   const codeHash = code?.hash
-  return { key, versions: versions.length, stateBytes: state.length, ...defined({ codeHash }), writtenAt }
+  return {
+    key,
+    versions: versions.length,
+    stateBytes: state.length,
+    ...defined({ codeHash }),
+    writtenAt
+  }
 }

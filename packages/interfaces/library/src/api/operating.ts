@@ -63,7 +63,10 @@ function peersOf({ network, node }: OperatedParts): PeerView[] {
   const { coordinates, versions } = node.peers
   return network.peers().map((peer) => ({
     ...peer,
-    ...defined({ estimatedRttMs: coordinates.estimate(peer.id), version: versions.of(peer.id)?.version })
+    ...defined({
+      estimatedRttMs: coordinates.estimate(peer.id),
+      version: versions.of(peer.id)?.version
+    })
   }))
 }
 

@@ -14,7 +14,14 @@ import {
   invalidRequest,
   unlessFails
 } from '@halley/local-client'
-import { compareKeys, defined, type Key, orderedKey, parseKey, RESERVED_PREFIX } from '@halley/model'
+import {
+  compareKeys,
+  defined,
+  type Key,
+  orderedKey,
+  parseKey,
+  RESERVED_PREFIX
+} from '@halley/model'
 import { type Ask, askEachGroup } from '../backup/ask.ts'
 import { EMPTY_PAGE } from '../backup/ordered.ts'
 import { exportRows, isRowsCursor, type RowsCursor } from '../backup/rows.ts'
@@ -47,7 +54,9 @@ export class OrderedListing {
     const share = shareOfGroup(limit, groupTotal)
     const listing = { prefix, after, limit: share, withRecords: false }
     const answers = await askEachGroup(groupTotal, (group) =>
-      options.partial ? unlessFails(REFUSED, this.#list(group, listing)) : this.#list(group, listing)
+      options.partial
+        ? unlessFails(REFUSED, this.#list(group, listing))
+        : this.#list(group, listing)
     )
     const pages = answers.filter((page) => page !== undefined)
     const silent = answers.flatMap((page, group) => (page === undefined ? `group ${group}` : []))
@@ -87,7 +96,8 @@ export class OrderedListing {
     if (group >= groupTotal) throw invalidRequest(BAD_CURSOR)
     const limit = wanted.withRecords ? PAGE_OBJECTS.withRecords : PAGE_OBJECTS.keysOnly
     const page = await this.#list(group, { ...wanted, after, limit })
-    const next = page.next === undefined ? { group: group + 1, after: '' } : { group, after: page.next }
+    const next =
+      page.next === undefined ? { group: group + 1, after: '' } : { group, after: page.next }
     return { ...page, next: next.group < groupTotal ? cursorOf(next) : undefined }
   }
 
@@ -95,7 +105,11 @@ export class OrderedListing {
    * One page of an export. An object with rows may take several pages. The cursor then names that object, and says how far its rows were read.
    * @param cut the id of the consistent snapshot to read, if there is one
    */
-  async exportPage(cursor: string | undefined, cut: string | undefined, prefix: string): Promise<ExportPage> {
+  async exportPage(
+    cursor: string | undefined,
+    cut: string | undefined,
+    prefix: string
+  ): Promise<ExportPage> {
     const { group, after, rows: from } = readCursor(cursor)
     if (from !== undefined) {
       const { next, page } = await this.#rowsOf(after, from, cut)
@@ -115,7 +129,12 @@ export class OrderedListing {
       if (found.next === undefined && bytes < EXPORTED_ROW_BYTES) continue
       // The page ends at this object. The next page lists the later keys again, the damaged ones too.
       unread.push(...listed.unread.filter((other) => compareKeys(other, key) < 0))
-      return { objects, unread, silent: [], next: cursorOf({ group, after: key, rows: found.next }) }
+      return {
+        objects,
+        unread,
+        silent: [],
+        next: cursorOf({ group, after: key, rows: found.next })
+      }
     }
     return {
       objects,
@@ -146,7 +165,8 @@ export class OrderedListing {
     if (from === undefined) {
       const listed = await this.#list(groupOf(fullKey, groupTotal), listingOf(key))
       const object = listed.objects.find((one) => one.key === key)
-      if (object === undefined) return { ...EMPTY_PAGE, unread: listed.unread.filter((one) => one === key) }
+      if (object === undefined)
+        return { ...EMPTY_PAGE, unread: listed.unread.filter((one) => one === key) }
       if (!object.hasRows || !withRows) return pageWith(object)
     }
     const { next, page } = await this.#rowsOf(key, from)
@@ -159,12 +179,18 @@ export class OrderedListing {
     if (page === undefined) {
       const { group } = readCursor(cursor)
       const next =
-        group + 1 < (await this.#groupCount()) ? cursorOf({ group: group + 1, after: '' }) : undefined
+        group + 1 < (await this.#groupCount())
+          ? cursorOf({ group: group + 1, after: '' })
+          : undefined
       return { objects: [], silent: [`group ${group}`], next }
     }
     const { objects, unread, next } = page
     const found = objects.map(scanned)
-    return { objects: [...found, ...unread.map((key) => ({ key, codeHashes: [] }))], silent: [], next }
+    return {
+      objects: [...found, ...unread.map((key) => ({ key, codeHashes: [] }))],
+      silent: [],
+      next
+    }
   }
 
   /** The object with exactly this key, in the form that `scan` gives. Empty if there is none. */

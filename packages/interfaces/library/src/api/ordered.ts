@@ -54,7 +54,14 @@ export interface OrderedParts {
   readonly groups: () => number | undefined
 }
 
-const ROWS_OPTIONS = { prefix: true, start: true, end: true, after: true, reverse: true, limit: true }
+const ROWS_OPTIONS = {
+  prefix: true,
+  start: true,
+  end: true,
+  after: true,
+  reverse: true,
+  limit: true
+}
 
 /** How long recovered groups have to elect their leaders. */
 const RECOVERY_MS = 10_000
@@ -83,7 +90,8 @@ export function orderedApi({
   // Listing must not create the groups, so that a cluster without ordered objects stays without them.
   const groupCount = async (): Promise<number> => knownGroupCount() ?? (await groups()).length
   const raise =
-    raising && revisionRaiser(raising.wall, (above) => takeCut(ask, groupCount, { leaseMs: 0, above }))
+    raising &&
+    revisionRaiser(raising.wall, (above) => takeCut(ask, groupCount, { leaseMs: 0, above }))
   const hasGroups = async (): Promise<boolean> => (await groupCount()) > 0
   const importParts = {
     client: clientWith(orderedKey),
@@ -141,7 +149,10 @@ export function orderedApi({
   }
 
   /** @param before all groups, as the recovery has found them */
-  async function awaitLeaders(before: readonly GroupView[], only?: readonly number[]): Promise<void> {
+  async function awaitLeaders(
+    before: readonly GroupView[],
+    only?: readonly number[]
+  ): Promise<void> {
     const isWanted = ({ group }: GroupView): boolean => only?.includes(group) ?? true
     for (const until = steadyMs() + RECOVERY_MS; steadyMs() < until; await pause(100)) {
       const now = (await groups()).filter(isWanted)
@@ -149,7 +160,8 @@ export function orderedApi({
       if (now.length > 0 && left.length === 0) return
       if (!standing?.trust.isOpenNetwork || left.length === 0) continue
       if (!left.every((group) => hasRefused(before[group.group], group))) continue
-      const done = before.filter((group) => isWanted(group) && group.state === 'lost').length - left.length
+      const done =
+        before.filter((group) => isWanted(group) && group.state === 'lost').length - left.length
       if (done > 0) void recovered()
       throw recoveryRefused(standing.self, done)
     }
@@ -188,7 +200,13 @@ export function orderedApi({
       const prefixes =
         classes && checked(() => [...new Set(classes)].map((name) => `${parseClassName(name)}/`))
       const wanted = prefixes && [RESERVED_PREFIX, ...prefixes]
-      return exportOrdered(ask, groupCount, (...asked) => listing.exportPage(...asked), cursor, wanted)
+      return exportOrdered(
+        ask,
+        groupCount,
+        (...asked) => listing.exportPage(...asked),
+        cursor,
+        wanted
+      )
     },
     importSends: async (lines, options = {}) => {
       refuseUnknown('importSends', options, { dryRun: true })
@@ -202,9 +220,12 @@ export function orderedApi({
     },
     traffic: async () => {
       const all: Record<string, number> = {}
-      const answers = await askEachGroup(await groupCount(), (group) => ask({ kind: 'traffic', group }))
+      const answers = await askEachGroup(await groupCount(), (group) =>
+        ask({ kind: 'traffic', group })
+      )
       for (const { counts } of answers)
-        for (const [pair, count] of counts) if (pair.includes('/')) all[pair] = (all[pair] ?? 0) + count
+        for (const [pair, count] of counts)
+          if (pair.includes('/')) all[pair] = (all[pair] ?? 0) + count
       return all
     },
     cancel,
@@ -215,7 +236,9 @@ export function orderedApi({
     },
     groups: async () => {
       const views = await groups()
-      return askEachGroup(views.length, (group) => withRaisedRevision(ask, views[group] as GroupView))
+      return askEachGroup(views.length, (group) =>
+        withRaisedRevision(ask, views[group] as GroupView)
+      )
     },
     recover
   }
@@ -251,5 +274,8 @@ function checkedOrderedKey(key: string): Key {
 function unreserved(key: string): Key {
   // Not every key with the reserved prefix is refused: the BitTorrent gateway keeps its feed through this API.
   if (!isOwnKey(orderedKey(key))) return orderedKey(key)
-  throw new ModelError('KEY_INVALID', `ordered keys that begin with "${RESERVED_PREFIX}" are Halley's own`)
+  throw new ModelError(
+    'KEY_INVALID',
+    `ordered keys that begin with "${RESERVED_PREFIX}" are Halley's own`
+  )
 }

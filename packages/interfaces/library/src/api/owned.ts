@@ -26,7 +26,10 @@ export function ownedEntries(
   self: string,
   counters: Pick<Counters, 'add'>
 ): OwnedEntries {
-  const ask = async (request: ClientRequest, { address, signal }: OwnedOptions): Promise<SignedEntry[]> => {
+  const ask = async (
+    request: ClientRequest,
+    { address, signal }: OwnedOptions
+  ): Promise<SignedEntry[]> => {
     counters.add(request.op === 'get' ? 'gets' : 'puts')
     const caller = { id: self, ...(address && { address }) }
     const response = await node.request(request, caller, undefined, undefined, signal)
@@ -35,14 +38,18 @@ export function ownedEntries(
       throw errorOf(response.failure)
     }
     // The caller gets copies, because the node trusts the entries that it has verified.
-    if ('entries' in response && response.entries) return response.entries.map((entry) => ({ ...entry }))
+    if ('entries' in response && response.entries)
+      return response.entries.map((entry) => ({ ...entry }))
     const state = response.op === 'get' ? response.replies[0]?.value : undefined
     return (state && decodeEntries(request.key, state)) ?? []
   }
   return {
     read: async (key, options = {}) => {
       refuseUnknown('owned.read', options, { ...OPTIONS, everyHome: true })
-      return ask({ op: 'get', key: keyOf(key), ...(options.everyHome && { everyHome: true }) }, options)
+      return ask(
+        { op: 'get', key: keyOf(key), ...(options.everyHome && { everyHome: true }) },
+        options
+      )
     },
     write: async (key, entries, options = {}) => {
       refuseUnknown('owned.write', options, OPTIONS)
@@ -53,7 +60,11 @@ export function ownedEntries(
       refuseUnknown('owned.watch', options, OPTIONS)
       const { address, signal } = options
       const decoding = { [DECODER]: decoderOf(options) }
-      return client.watch(keyOf(key), { ...decoding, ...(address && { address }), ...(signal && { signal }) })
+      return client.watch(keyOf(key), {
+        ...decoding,
+        ...(address && { address }),
+        ...(signal && { signal })
+      })
     }
   }
 }

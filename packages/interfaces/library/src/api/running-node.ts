@@ -105,7 +105,8 @@ export function runningNode(parts: Parts): HalleyNode & CopyChecksums & CopyStre
     keys: (options = {}) => checkedAsync(() => listKeys(storage, options, wallMs())),
     lookup: (key) =>
       checkedAsync(async () => [
-        ...(node.membership?.ring.list(parseKey(key)) ?? (await network.closest(parseKey(key), REPLICAS)))
+        ...(node.membership?.ring.list(parseKey(key)) ??
+          (await network.closest(parseKey(key), REPLICAS)))
       ]),
     export: (next) => checkedAsync(() => exportAll(parts, next)),
     exportOne: (key) =>
@@ -117,7 +118,8 @@ export function runningNode(parts: Parts): HalleyNode & CopyChecksums & CopyStre
     ...operated,
     coordinates: () => node.peers.coordinates.own,
     timings: () => parts.counters.timings.all(),
-    repair: (key) => checkedAsync(() => requests.repair(key === undefined ? undefined : parseKey(key))),
+    repair: (key) =>
+      checkedAsync(() => requests.repair(key === undefined ? undefined : parseKey(key))),
     setAside: setAsideOf(asideRecords(storage), wallMs),
     copy: () => storage.copy(),
     ...copyStreams({
@@ -142,7 +144,10 @@ export function runningNode(parts: Parts): HalleyNode & CopyChecksums & CopyStre
   return running
 }
 
-async function exportAll({ node, network, requests }: Parts, next: string | undefined): Promise<ExportPage> {
+async function exportAll(
+  { node, network, requests }: Parts,
+  next: string | undefined
+): Promise<ExportPage> {
   if (next === undefined) await discoverAllNodes(network)
   const homes = network.peers().flatMap(({ id, visitor }) => (visitor ? [] : id))
   // A ring also has members that this node has not met since its start.
@@ -161,6 +166,7 @@ async function compact({ storage, health }: Parts): Promise<Compacted> {
 }
 
 function stopFault(options: StopOptions): string | undefined {
-  if (typeof (options.leave ?? false) !== 'boolean') return 'the option "leave" of stop takes true or false'
+  if (typeof (options.leave ?? false) !== 'boolean')
+    return 'the option "leave" of stop takes true or false'
   return unknownOption('stop', options, { leave: true })
 }

@@ -13,7 +13,9 @@ const SOURCE_MAP = /\n\/\/# sourceMappingURL=\S*\n?$/
 const MAX_WARNINGS = 20
 
 /** It is no fault of the code, which may be Halley's own, so the library does not print it. */
-const TOO_LARGE = { message: 'a node does not check code above 64 KiB for pitfalls: "halley try" does' }
+const TOO_LARGE = {
+  message: 'a node does not check code above 64 KiB for pitfalls: "halley try" does'
+}
 
 /** The store's `put` and `deploy`, which add the linter's warnings, and print them. */
 export function withWarnings(store: Writes, lint: Lint, { isOrdered = false } = {}): Writes {
@@ -35,7 +37,8 @@ async function addWarnings(
   lint: Lint
 ): Promise<WriteResult> {
   const written = await writing
-  const isTooLarge = code.length > MAX_CHARACTERS.all || programIn(code).length > MAX_CHARACTERS.program
+  const isTooLarge =
+    code.length > MAX_CHARACTERS.all || programIn(code).length > MAX_CHARACTERS.program
   const findings = isTooLarge ? [] : await lint(code, options)
   const warnings: Warning[] = findings.map(({ isAboutMerges: _, ...warning }) => warning)
   warnAuthor(
@@ -55,6 +58,7 @@ export function programIn(code: string): string {
 export function findingsOf(placed: readonly Warning[]): Findings {
   const warnings = [...placed]
   const omitted = warnings.splice(MAX_WARNINGS).length
-  if (omitted > 0) warnings.push({ message: `"halley try" shows ${omitted} more of these warnings` })
+  if (omitted > 0)
+    warnings.push({ message: `"halley try" shows ${omitted} more of these warnings` })
   return warnings
 }

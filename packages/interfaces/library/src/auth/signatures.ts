@@ -9,8 +9,14 @@ const keys = new LruMap<string, KeyObject>(1_024)
 
 /** @throws Error if `user` is not a public key */
 export function isSigned(user: string, text: string, signature: string): boolean {
-  const [key, data, bytes] = [parseKey(user), Buffer.from(text), Buffer.from(signature, 'base64url')]
-  return verifySmallOrder(Buffer.from(user, 'base64url'), data, bytes) ?? verify(null, data, key, bytes)
+  const [key, data, bytes] = [
+    parseKey(user),
+    Buffer.from(text),
+    Buffer.from(signature, 'base64url')
+  ]
+  return (
+    verifySmallOrder(Buffer.from(user, 'base64url'), data, bytes) ?? verify(null, data, key, bytes)
+  )
 }
 
 function parseKey(user: string): KeyObject {

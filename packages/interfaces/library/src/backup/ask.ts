@@ -6,7 +6,9 @@ import { errorOf } from '@halley/local-client'
 import type { Failure } from '@halley/model'
 
 /** Asks a group's leader. A failure is returned, not thrown. */
-export type AskLeader = <Asked extends Question>(question: Asked) => Promise<AnswerTo<Asked> | Failure>
+export type AskLeader = <Asked extends Question>(
+  question: Asked
+) => Promise<AnswerTo<Asked> | Failure>
 
 /** Like `AskLeader`, but throws a failure. @throws HalleyError */
 export type Ask = <Asked extends Question>(question: Asked) => Promise<AnswerTo<Asked>>
@@ -23,7 +25,10 @@ export function throwingFailures(ask: AskLeader): Ask {
 const GROUPS_AT_ONCE = 64
 
 /** Calls `ask` for the groups 0 to `groups - 1`, and resolves to their answers. After a failure no further group is asked. */
-export async function askEachGroup<T>(groups: number, ask: (group: number) => Promise<T>): Promise<T[]> {
+export async function askEachGroup<T>(
+  groups: number,
+  ask: (group: number) => Promise<T>
+): Promise<T[]> {
   const answers: T[] = []
   const numbers = Array.from({ length: groups }, (_, group) => group)
   await eachOf(numbers, { atOnce: GROUPS_AT_ONCE, onFailure: 'abandon' }, async (group) => {

@@ -77,7 +77,10 @@ class Copy extends Readable {
     this.#spooling = spooling
     this.#frames = parts.copy()
     this.#bytesAtStart = parts.disk.space?.databaseBytes ?? 0
-    this.#timer = setInterval(() => this.#check().catch((error) => this.#fail(error)), CHECK_MS).unref()
+    this.#timer = setInterval(
+      () => this.#check().catch((error) => this.#fail(error)),
+      CHECK_MS
+    ).unref()
   }
 
   override _read(): void {
@@ -106,7 +109,8 @@ class Copy extends Readable {
   /** Null at the end. */
   async #nextPiece(): Promise<Uint8Array | null> {
     if (this.#frame.length === 0) {
-      if (this.#position === this.#spooledBytes && this.#appending !== undefined) await this.#appending
+      if (this.#position === this.#spooledBytes && this.#appending !== undefined)
+        await this.#appending
       if (this.#position < this.#spooledBytes) return this.#readSpool(this.#spool as FileHandle)
       const frame = this.#nextFrame()
       if (frame === undefined) return null

@@ -11,7 +11,9 @@ export async function exportOne(
   now: Millis
 ): Promise<ExportPage> {
   const { replicas } = await client.inspect(key)
-  const holders = replicas.filter(({ versions = [] }) => versions.length > 0).map(({ node }) => node)
+  const holders = replicas
+    .filter(({ versions = [] }) => versions.length > 0)
+    .map(({ node }) => node)
   // An empty page: no objects, no unreadable keys, and no nodes that failed to answer.
   if (holders.length === 0) return { objects: [], unread: [], silent: [] }
   // `ns` selects objects by their number of copies, which is needless with `only`.

@@ -47,7 +47,8 @@ export async function* readCopies(
   const { recordsOnDisks } = await logReaders()
   yield* withStorages(folders, function* (storages) {
     const damaged = new Set<Key>()
-    const found = keys.length === 0 ? mergedRecords(storages, damaged) : recordsOf(storages, keys, damaged)
+    const found =
+      keys.length === 0 ? mergedRecords(storages, damaged) : recordsOf(storages, keys, damaged)
     for (const [key, record] of orderedPrefix === undefined ? found : []) {
       damaged.delete(key)
       const object = exported(key, record, wallMs())
@@ -169,12 +170,17 @@ function* recordsOf(
 }
 
 /** Each key with the merge of its copies. All storages list their keys in the same order, so only one record of each is in memory at a time. */
-function* mergedRecords(storages: readonly Storage[], damaged: Set<Key>): Generator<[Key, ObjectRecord]> {
+function* mergedRecords(
+  storages: readonly Storage[],
+  damaged: Set<Key>
+): Generator<[Key, ObjectRecord]> {
   const onCorrupt = ({ key }: { readonly key: Uint8Array }) => damaged.add(keyFromBytes(key))
   const scans = storages.map((storage) => storage.scan('record', { onCorrupt })[Symbol.iterator]())
   const heads: (Entry | undefined)[] = scans.map((scan) => scan.next().value)
   for (;;) {
-    const [first] = heads.filter((head) => head !== undefined).sort((a, b) => Buffer.compare(a.key, b.key))
+    const [first] = heads
+      .filter((head) => head !== undefined)
+      .sort((a, b) => Buffer.compare(a.key, b.key))
     if (first === undefined) return
     const key = keyFromBytes(first.key)
     const copies: ObjectRecord[] = []
@@ -188,7 +194,12 @@ function* mergedRecords(storages: readonly Storage[], damaged: Set<Key>): Genera
 }
 
 /** A list with the storage's copy of the key. Empty if there is none, or if it is damaged. @param known the copy's bytes, if they were read already */
-function intactCopy(storage: Storage, key: Key, damaged: Set<Key>, known?: Uint8Array): ObjectRecord[] {
+function intactCopy(
+  storage: Storage,
+  key: Key,
+  damaged: Set<Key>,
+  known?: Uint8Array
+): ObjectRecord[] {
   try {
     const bytes = known ?? storage.read('record', keyBytes(key))
     return bytes === undefined ? [] : [diskSources(storage).resolve(readCopy(bytes).record)]

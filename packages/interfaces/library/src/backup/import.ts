@@ -49,7 +49,9 @@ export async function importAlwaysWritable(
   const { versions } = await admit(key, given, options, options.whileHeld)
   if (options.dryRun) return client.sendRestore(request, options)
   const store = () =>
-    versions === given ? client.sendRestore(request, options) : client.restore(key, versions, options)
+    versions === given
+      ? client.sendRestore(request, options)
+      : client.restore(key, versions, options)
   return importing(store, key, versions, options)
 }
 
@@ -82,7 +84,10 @@ export async function importOrdered(
   const hasOtherSteps = raise !== undefined || part !== undefined
   if (options.ifAbsent && hasOtherSteps && (await exists(parts, key))) {
     if (!isLast) return nothing()
-    throw new HalleyError('PRECONDITION_FAILED', 'there is an object under this key; nothing was written')
+    throw new HalleyError(
+      'PRECONDITION_FAILED',
+      'there is an object under this key; nothing was written'
+    )
   }
   if (part?.rows !== undefined) await parts.importing(() => stageRows(ask, fullKey, part))
   else if (part !== undefined && raise !== undefined) await confirmRows(ask, fullKey, part.token)
@@ -93,8 +98,23 @@ export async function importOrdered(
 
 /** A program may pass the entry of an export as the options. */
 const OPTION_NAMES: OptionNames<ImportOptions & ExportedObject & { keepRevisions: boolean }> = {
-  ...{ ifAbsent: true, ifMatch: true, whileHeld: true, dryRun: true, ownerKey: true, ownerProof: true },
-  ...{ keepRevisions: true, key: true, ordered: true, versions: true, rows: true, series: true, part: true }
+  ...{
+    ifAbsent: true,
+    ifMatch: true,
+    whileHeld: true,
+    dryRun: true,
+    ownerKey: true,
+    ownerProof: true
+  },
+  ...{
+    keepRevisions: true,
+    key: true,
+    ordered: true,
+    versions: true,
+    rows: true,
+    series: true,
+    part: true
+  }
 }
 
 /** Validates the entry, and returns the request that would store it as it is. @param staged the token that names the entry's rows */
@@ -111,7 +131,8 @@ function checkForm(
   const request = client.checkRestore(key, versions, options, staged)
   // The catalog and owned keys are merged with what is there, so `ifMatch` cannot apply to them.
   const isMerged = key === CATALOG_KEY || isOwned(key)
-  if (isMerged && options.ifMatch !== undefined) throw invalidRequest('this import has no option "ifMatch"')
+  if (isMerged && options.ifMatch !== undefined)
+    throw invalidRequest('this import has no option "ifMatch"')
   return request
 }
 
@@ -138,7 +159,8 @@ function checkOrdered(key: string, versions: readonly ExportedVersion[]): void {
 }
 
 async function exists({ client, hasGroups }: OrderedImportParts, key: string): Promise<boolean> {
-  const isStored = async () => (await hasGroups()) && (await client.inspect(key)).versions.length > 0
+  const isStored = async () =>
+    (await hasGroups()) && (await client.inspect(key)).versions.length > 0
   // An import may be the repair of a damaged object.
   return (await unlessFails('STORAGE_FAILED', isStored())) === true
 }

@@ -60,7 +60,10 @@ export async function exportOrdered(
     const page = await objects(cursor.objects, cut, prefixes[prefix] ?? '')
     if (page.next === undefined && prefix + 1 < prefixes.length)
       return { ...page, next: next({ objects: undefined, prefix: prefix + 1 }) }
-    return { ...page, next: next({ objects: page.next, sends: page.next ? undefined : FIRST_SENDS }) }
+    return {
+      ...page,
+      next: next({ objects: page.next, sends: page.next ? undefined : FIRST_SENDS })
+    }
   }
   const outboxes: Outboxes = {
     groups,
@@ -72,7 +75,10 @@ export async function exportOrdered(
   const page = { ...EMPTY_PAGE, ...(found.sends.length > 0 && { sends: found.sends }) }
   if (found.next.group < groups) return { ...page, next: next({ sends: found.next }) }
   // A snapshot that is lost never returns. So if all groups still have it, all pages have read it.
-  const flaw = flawOf(found.next, cut !== undefined && (await lease(cut, LEASE.lastMs)) !== undefined)
+  const flaw = flawOf(
+    found.next,
+    cut !== undefined && (await lease(cut, LEASE.lastMs)) !== undefined
+  )
   // Raising above 0 changes nothing, and only reads each group's revision.
   const revision = Math.max(...(await raiseRevisions(ask, groups, 0)))
   return { ...page, revision, ...(flaw !== undefined && { flaw }) }
@@ -80,7 +86,13 @@ export async function exportOrdered(
 
 export const EMPTY_PAGE: ExportPage = { objects: [], unread: [], silent: [] }
 
-function isCursor({ cut, renewedAt, objects = '', prefix = 0, sends = FIRST_SENDS }: Cursor): boolean {
+function isCursor({
+  cut,
+  renewedAt,
+  objects = '',
+  prefix = 0,
+  sends = FIRST_SENDS
+}: Cursor): boolean {
   return (
     (cut === undefined || isCutId(cut)) &&
     typeof renewedAt === 'number' &&

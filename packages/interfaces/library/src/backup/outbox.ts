@@ -75,7 +75,9 @@ export async function exportSends(
   from: SendsCursor
 ): Promise<{ readonly sends: ExportedSend[]; readonly next: SendsCursor }> {
   const { sends, next } = await (from.isAtFailed ? failedPage : waitingPage)(outboxes, from)
-  return sends.length > 0 || next.group >= outboxes.groups ? { sends, next } : exportSends(outboxes, next)
+  return sends.length > 0 || next.group >= outboxes.groups
+    ? { sends, next }
+    : exportSends(outboxes, next)
 }
 
 async function failedPage(outboxes: Outboxes, from: SendsCursor): ReturnType<typeof exportSends> {
@@ -86,7 +88,10 @@ async function failedPage(outboxes: Outboxes, from: SendsCursor): ReturnType<typ
     failure: { ...(letter.envelope.error as SendError), at: letter.failedAt }
   }))
   const isAtFailed = after !== undefined
-  return { sends, next: { ...from, group: isAtFailed ? from.group : from.group + 1, after, isAtFailed } }
+  return {
+    sends,
+    next: { ...from, group: isAtFailed ? from.group : from.group + 1, after, isAtFailed }
+  }
 }
 
 /** A message that still waits may have run already. It is then exported with the answer that its receiver remembers, so that it does not run again. */
@@ -121,13 +126,23 @@ function isNeeded({ answer, envelope }: SavedSend): boolean {
 }
 
 /** Why sends may be lost or repeated when the export is imported, or undefined. @param isAtCut all of it was read from one consistent snapshot */
-export function flawOf({ hasMessages, damaged }: SendsCursor, isAtCut: boolean): string | undefined {
+export function flawOf(
+  { hasMessages, damaged }: SendsCursor,
+  isAtCut: boolean
+): string | undefined {
   if (damaged > 0) return `${damaged} of the messages and webhooks that wait are damaged`
   if (isAtCut || !hasMessages) return undefined
   return 'the ordered objects were not read as of one moment, so a message between them may be lost or repeated'
 }
 
-export function exportedSend({ id, wasTold, envelope, content, context, answer }: SavedSend): ExportedSend {
+export function exportedSend({
+  id,
+  wasTold,
+  envelope,
+  content,
+  context,
+  answer
+}: SavedSend): ExportedSend {
   const { kind, from, isInstance, to, method, wantsAnswer, allowance, sentAt, attempts } = envelope
   const request = kind !== 'message' && { ...(decoded(content) as WebhookContent), method }
   const options = {
@@ -174,7 +189,8 @@ async function bySendersGroup<T extends SavedSend>(
   sends: readonly T[]
 ) {
   // If all senders were deleted, no imported object has created the Raft groups. Any query creates them, even this empty one.
-  if (sends.length > 0 && (await groupCount()) === 0) await ask({ kind: 'resend', group: 0, sends: [] })
+  if (sends.length > 0 && (await groupCount()) === 0)
+    await ask({ kind: 'resend', group: 0, sends: [] })
   const groups = await groupCount()
   return Map.groupBy(sends, ({ envelope }) => groupOf(orderedKey(envelope.from), groups))
 }
@@ -221,7 +237,18 @@ export async function importSends(
 /** A line is checked as strictly as what a handler sends. @throws HalleyError, ModelError */
 function savedSend(line: ExportedSend): SavedSend {
   if (!isPlainObject(line as unknown)) throw invalidRequest('each of "sends" has to be an object')
-  const { send: id, kind, to, method, isInstance, wantsAnswer, allowance, sentAt, attempts, answer } = line
+  const {
+    send: id,
+    kind,
+    to,
+    method,
+    isInstance,
+    wantsAnswer,
+    allowance,
+    sentAt,
+    attempts,
+    answer
+  } = line
   const { hasFailedBefore = false } = line
   const args = fromJson(line.args ?? [])
   const isValid =
@@ -244,11 +271,32 @@ function savedSend(line: ExportedSend): SavedSend {
   const send = sendsOf([action]).sends?.[0] as Send
   const { content, context, attempts: maxAttempts = WEBHOOK_ATTEMPTS } = send
   const envelope = {
-    ...{ kind, to, method: send.method, from: parseKey(line.from), born: '', isInstance, wantsAnswer },
-    ...{ allowance, sentAt, maxAttempts, attempts, isAnswered: answer !== undefined, error: undefined },
+    ...{
+      kind,
+      to,
+      method: send.method,
+      from: parseKey(line.from),
+      born: '',
+      isInstance,
+      wantsAnswer
+    },
+    ...{
+      allowance,
+      sentAt,
+      maxAttempts,
+      attempts,
+      isAnswered: answer !== undefined,
+      error: undefined
+    },
     bytes: content.length + (context?.length ?? 0)
   }
-  const saved = { id, ...(hasFailedBefore && { wasTold: true as const }), envelope, content, context }
+  const saved = {
+    id,
+    ...(hasFailedBefore && { wasTold: true as const }),
+    envelope,
+    content,
+    context
+  }
   return { ...saved, answer: answer === undefined ? undefined : savedAnswer(answer, kind) }
 }
 
@@ -258,10 +306,17 @@ function deadLetter({ failure, ...line }: ExportedSend): DeadLetter {
     throw invalidRequest(NOT_AS_EXPORTED)
   const id = String(line.send)
   const send = savedSend({ ...line, send: id.startsWith(FAILED) ? id.slice(FAILED.length) : '' })
-  return { ...send, envelope: { ...send.envelope, error: sendError(code, message) }, failedAt: Number(at) }
+  return {
+    ...send,
+    envelope: { ...send.envelope, error: sendError(code, message) },
+    failedAt: Number(at)
+  }
 }
 
-function savedAnswer(answer: NonNullable<ExportedSend['answer']>, kind: Send['kind']): SavedSend['answer'] {
+function savedAnswer(
+  answer: NonNullable<ExportedSend['answer']>,
+  kind: Send['kind']
+): SavedSend['answer'] {
   if (!isPlainObject(answer as unknown)) throw invalidRequest(NOT_AS_EXPORTED)
   const { status, value, error } = answer
   const isErrorValid =
@@ -273,7 +328,11 @@ function savedAnswer(answer: NonNullable<ExportedSend['answer']>, kind: Send['ki
     value:
       value === undefined
         ? undefined
-        : encodeValue(fromJson(value), 'the answer', kind === 'request' ? EXCHANGE_BYTES : 2 * SEND_BYTES),
+        : encodeValue(
+            fromJson(value),
+            'the answer',
+            kind === 'request' ? EXCHANGE_BYTES : 2 * SEND_BYTES
+          ),
     error: error && sendError(error.code, error.message)
   })
 }

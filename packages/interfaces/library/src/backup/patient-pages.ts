@@ -17,7 +17,8 @@ export async function collectPatiently<P extends Page>(collect: () => Promise<P>
   const until = steadyMs() + PATIENCE_MS
   for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs *= 2) {
     const page = await collect()
-    const mayImprove = page.silent.length > 0 || (page.unread.length > 0 && pauseMs === FIRST_PAUSE_MS)
+    const mayImprove =
+      page.silent.length > 0 || (page.unread.length > 0 && pauseMs === FIRST_PAUSE_MS)
     if (!mayImprove || steadyMs() + pauseMs > until) return page
     await setTimeout(pauseMs)
   }

@@ -51,10 +51,12 @@ export async function listRows(
 ): Promise<ListedRows> {
   if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_ROWS)
     throw invalidRequest(`"limit" has to be from 1 to ${PAGE_ROWS}`)
-  for (const name of ['prefix', 'start', 'end', 'after'] as const) checkKey(range[name] ?? '', `"${name}"`)
+  for (const name of ['prefix', 'start', 'end', 'after'] as const)
+    checkKey(range[name] ?? '', `"${name}"`)
   const span = spanOfRows(range)
   const { rows, revision, totals, isLast } = await ask({ kind: 'rows', key, span, limit })
-  if (revision === 0) throw new HalleyError('NOT_FOUND', 'there is no ordered object under this key')
+  if (revision === 0)
+    throw new HalleyError('NOT_FOUND', 'there is no ordered object under this key')
   return {
     rows: rows.map(lazyRow),
     ...totals,
@@ -115,7 +117,9 @@ export async function exportRows(
   const key = orderedKey(name)
   const { part = 0, restarts = 0 } = from ?? {}
   const span =
-    from && part > 0 ? spanOfExport({ key: from.after, connection: from.connection }) : spanOfRows({})
+    from && part > 0
+      ? spanOfExport({ key: from.after, connection: from.connection })
+      : spanOfRows({})
   // 0 asks for a new snapshot of the object. Later pages name it by its revision.
   const snapshot = part === 0 ? 0 : from?.revision
   const page = await unlessFails(
@@ -140,7 +144,9 @@ export async function exportRows(
 /** The entries of an export for one page of an object's rows. The last page needs the `record`. */
 export function entriesOf(
   key: string,
-  page: Pick<RowsPage, 'revision' | 'rows' | 'isLast'> & { readonly record?: ObjectRecord | undefined },
+  page: Pick<RowsPage, 'revision' | 'rows' | 'isLast'> & {
+    readonly record?: ObjectRecord | undefined
+  },
   part: number,
   now: Millis
 ): ExportedObject[] {
@@ -183,7 +189,11 @@ export function rowsPart(entry: ExportedRows): RowsPart | undefined {
 }
 
 /** @throws HalleyError CONFLICT if an earlier part is missing, ROWS_FULL */
-export async function stageRows(ask: Ask, key: Key, { token, after, rows = [] }: RowsPart): Promise<void> {
+export async function stageRows(
+  ask: Ask,
+  key: Key,
+  { token, after, rows = [] }: RowsPart
+): Promise<void> {
   await ask({ kind: 'stage', key, after, token, rows })
 }
 
@@ -205,7 +215,10 @@ function encodeRows(rows: readonly ExportedRow[]): RowsPage['rows'] {
     if (connection === undefined) return { key, value: encodeValueOf(row, what, ROW_BYTES) }
     return { key, value: encodeValue(abandoned(row), what, ROW_BYTES), connection }
   })
-  const bytes = encoded.reduce((sum, { key, value }) => sum + Buffer.byteLength(key) + value.length, 0)
+  const bytes = encoded.reduce(
+    (sum, { key, value }) => sum + Buffer.byteLength(key) + value.length,
+    0
+  )
   if (rows.length <= PAGE_ROWS && bytes <= PART_BYTES) return encoded
   throw invalidRequest(
     `"rows" may have ${PAGE_ROWS} rows, with ${PART_BYTES} bytes in all; send more in parts, with "series" and "part"`
@@ -221,6 +234,7 @@ function abandoned({ key, value, connection }: ExportedRow): Value {
 }
 
 function checkKey(key: unknown, what: string): string {
-  if (typeof key === 'string' && key.isWellFormed() && Buffer.byteLength(key) <= KEY_BYTES) return key
+  if (typeof key === 'string' && key.isWellFormed() && Buffer.byteLength(key) <= KEY_BYTES)
+    return key
   throw invalidRequest(`${what} has to be well-formed text of at most ${KEY_BYTES} bytes`)
 }

@@ -1,6 +1,13 @@
 // Exports and drops the objects that a node has set aside, for real nodes and for the test network.
 import { checkedAsync, type ExportPage, exportPage } from '@halley/local-client'
-import { defined, type Key, type Millis, type ObjectRecord, parseKey, siblingBytes } from '@halley/model'
+import {
+  defined,
+  type Key,
+  type Millis,
+  type ObjectRecord,
+  parseKey,
+  siblingBytes
+} from '@halley/model'
 
 /**
  * Old copies that no other home confirms. They may be deleted objects, or the last copies of lost

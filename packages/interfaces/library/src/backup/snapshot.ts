@@ -95,7 +95,10 @@ export async function takeCut(
     await stepAt(0, 'kept', 0)
     if (Math.min(...(await raiseRevisions(ask, await groupCount(), above))) >= above)
       return { id, isIntact: true }
-    throw new HalleyError('ORDERED_UNSUPPORTED', `some group cannot raise its revisions above ${above}`)
+    throw new HalleyError(
+      'ORDERED_UNSUPPORTED',
+      `some group cannot raise its revisions above ${above}`
+    )
   }
   // An import needs the groups anyway, and any query creates them.
   if (isImport && given === undefined) await stepAt(0, 'kept', 0)
@@ -104,7 +107,8 @@ export async function takeCut(
   /** Whether all groups had the snapshot. `kept` with a lease of 0 ends it. */
   const stepAll = async (step: Step, ms: number): Promise<boolean> =>
     (await askEachGroup(groups, (group) => stepAt(group, step, ms))).every(Boolean)
-  if (given !== undefined) return { id, isIntact: await stepAll(isImport ? 'importing' : 'kept', leaseMs) }
+  if (given !== undefined)
+    return { id, isIntact: await stepAll(isImport ? 'importing' : 'kept', leaseMs) }
   // This step does nothing to an unknown snapshot. It finds a group that does not serve before the others are paused.
   await stepAll('kept', 0)
   await stepAll(isImport ? 'importing' : 'paused', isImport ? leaseMs : pauseMs)
@@ -113,5 +117,7 @@ export async function takeCut(
   if (await stepAll('kept', leaseMs)) return { id, isIntact: true }
   // The snapshot is lost: the pause of some group has run out while another group was slow. End it, and try again.
   await stepAll('kept', 0)
-  return attempts > 1 ? takeCut(ask, groupCount, { leaseMs }, attempts - 1) : { id, isIntact: false }
+  return attempts > 1
+    ? takeCut(ask, groupCount, { leaseMs }, attempts - 1)
+    : { id, isIntact: false }
 }

@@ -47,7 +47,10 @@ export class OperatorRequests {
 
   /** @throws HalleyError MEMBER_UNKNOWN, LAST_MEMBER */
   async leave(member: string): Promise<void> {
-    const { failure } = await this.#send<'membership.departed'>({ type: 'membership.leave', member })
+    const { failure } = await this.#send<'membership.departed'>({
+      type: 'membership.leave',
+      member
+    })
     if (failure !== undefined) throw errorOf(failure)
   }
 
@@ -63,12 +66,14 @@ export class OperatorRequests {
   }
 
   async repair(key: string | undefined): Promise<RepairReport> {
-    return (await this.#send<'operator.repaired'>({ type: 'operator.repair', ...defined({ key }) })).report
+    return (await this.#send<'operator.repaired'>({ type: 'operator.repair', ...defined({ key }) }))
+      .report
   }
 
   /** @param before what the last count found */
   async count(before?: CopyCount): Promise<CopyCount> {
-    return (await this.#send<'operator.counted'>({ type: 'operator.count', before: before?.cells })).count
+    return (await this.#send<'operator.counted'>({ type: 'operator.count', before: before?.cells }))
+      .count
   }
 
   async collect(wanted: Collection): Promise<Collected> {

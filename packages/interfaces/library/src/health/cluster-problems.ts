@@ -27,7 +27,9 @@ export function nodeFindings(snapshot: Snapshot, logged: ReadonlySet<string>): F
   }
   if (countUp(snapshot) >= snapshot.quorum.n) return []
   const message = 'fewer nodes are up than an object should have copies'
-  return [{ ...common, kind: 'nodes-too-few', message, repeats: ['quorums-lost', 'copies-missing'] }]
+  return [
+    { ...common, kind: 'nodes-too-few', message, repeats: ['quorums-lost', 'copies-missing'] }
+  ]
 }
 
 /** @param wrong by how much the clocks of peers are ahead of those of most nodes */

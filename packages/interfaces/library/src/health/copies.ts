@@ -31,7 +31,11 @@ export class Copies {
   /** When the last count began. */
   begunAt: Millis = 0
 
-  constructor(requests: Pick<OperatorRequests, 'count'>, refusals: Refusals, clock = MACHINE_CLOCK) {
+  constructor(
+    requests: Pick<OperatorRequests, 'count'>,
+    refusals: Refusals,
+    clock = MACHINE_CLOCK
+  ) {
     this.#clock = clock
     this.#requests = requests
     this.#refusals = refusals
@@ -145,7 +149,8 @@ export class CountTimes {
    * they have work to do, they spread their counts.
    */
   changed(now: Millis, isWorking = false): void {
-    const spreadMs = isWorking && this.#peers > FEW_PEERS ? turnOf(this.#peers, COUNT_SPACING_MS) : 0
+    const spreadMs =
+      isWorking && this.#peers > FEW_PEERS ? turnOf(this.#peers, COUNT_SPACING_MS) : 0
     this.#nextAt = Math.min(this.#nextAt, now + COUNT_SOON_MS + spreadMs * this.#jitter())
     this.#isOutdated = true
     this.#holdsUntil = 0
@@ -213,7 +218,9 @@ export function copiesText(copies: CopiesView): string {
 }
 
 export function refusalTexts({ refusing = [] }: CopiesView): string[] {
-  const named = refusing.slice(0, MAX_NAMED).map(({ node, cause }) => `${node} refuses writes: ${cause}`)
+  const named = refusing
+    .slice(0, MAX_NAMED)
+    .map(({ node, cause }) => `${node} refuses writes: ${cause}`)
   const unnamed =
     refusing.length > MAX_NAMED ? [`${refusing.length - MAX_NAMED} more nodes refuse writes`] : []
   return [...named, ...unnamed]
@@ -230,7 +237,11 @@ export function countText({ objects, short, unknown, repairedInMs }: CopiesView)
       : `${objectsHave(objects)} as many copies as ${objects === 1 ? 'it' : 'they'} should${caveat}`
   const beyondOne = lacking - (short[0] ?? 0)
   const what =
-    beyondOne === 0 ? 'one copy less' : beyondOne === lacking ? 'at least two copies less' : 'fewer copies'
+    beyondOne === 0
+      ? 'one copy less'
+      : beyondOne === lacking
+        ? 'at least two copies less'
+        : 'fewer copies'
   const worse =
     beyondOne === 0 || beyondOne === lacking
       ? ''

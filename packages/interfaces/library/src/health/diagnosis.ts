@@ -8,10 +8,13 @@ import type { Snapshot } from './snapshot.ts'
 export type QuorumView = Pick<Snapshot, 'peers' | 'quorum' | 'isVisitor'>
 
 export const MAKE_ROOM = 'Make room on the nodes that refuse writes, or check their disks'
-export const REPAIR_DISK = 'Check the disk that hangs, or its network volume: the node then returns by itself'
-export const RELIEVE_DISK = 'Look for other load on the slow disk, or move the data folder to a faster one'
+export const REPAIR_DISK =
+  'Check the disk that hangs, or its network volume: the node then returns by itself'
+export const RELIEVE_DISK =
+  'Look for other load on the slow disk, or move the data folder to a faster one'
 export const SET_CLOCK = 'Set the clock. Until then, other nodes handle lifetimes and timers'
-export const RAISE_DESCRIPTORS = 'Raise the limit of file descriptors (ulimit -n), or close connections'
+export const RAISE_DESCRIPTORS =
+  'Raise the limit of file descriptors (ulimit -n), or close connections'
 
 /** How many nodes that store are up, this one included. */
 export function countUp({ peers, isVisitor }: QuorumView): number {
@@ -60,7 +63,8 @@ export function adviceOnDown(snapshot: Snapshot, them: string): string {
   const { isRing, quorum } = snapshot
   const start = `Start ${them} again`
   const leave = 'run "halley leave" with the id of a node that will never return'
-  if (quorumShortage(snapshot) !== undefined) return `${start}: requests fail until enough nodes are up`
+  if (quorumShortage(snapshot) !== undefined)
+    return `${start}: requests fail until enough nodes are up`
   if (countUp(snapshot) < quorum.n)
     return `${start}, or add a node${isRing ? ` and ${leave}` : ''}: none is left to take the missing copies`
   if (isRing) return `${start}, or ${leave}`
@@ -95,7 +99,8 @@ export function remedyOf(snapshot: Snapshot): string | undefined {
   if (down > 0) {
     if (onDisks !== undefined) return onDisks
     const them = down === 1 ? 'the missing node' : 'the missing nodes'
-    if (areReplaced(snapshot)) return `Start ${them} again, or do nothing: the other nodes have all copies`
+    if (areReplaced(snapshot))
+      return `Start ${them} again, or do nothing: the other nodes have all copies`
     return adviceOnDown(snapshot, them)
   }
   if (up < quorum.n)
@@ -120,11 +125,14 @@ export function whyAlone(
   view: QuorumView,
   { refusal, bootstrap, remembered = [] }: Isolation
 ): string | undefined {
-  const dials = [...bootstrap].slice(0, MAX_NAMED).map(([address, outcome]) => `${address} (${outcome})`)
+  const dials = [...bootstrap]
+    .slice(0, MAX_NAMED)
+    .map(([address, outcome]) => `${address} (${outcome})`)
   const alone = 'this node is alone, because'
   if (dials.length > 0)
     return `${alone} it cannot join through its bootstrap address ${dials.join(' or ')}${refusal === undefined ? '' : `: ${refusal}`}`
-  if (view.peers.length > 0) return `${alone} it cannot reach ${someOf(view.peers.map(({ id }) => id))}`
+  if (view.peers.length > 0)
+    return `${alone} it cannot reach ${someOf(view.peers.map(({ id }) => id))}`
   if (quorumShortage(view) === undefined) return undefined
   if (remembered.length > 0) return `${alone} it cannot reach ${someOf(remembered)}`
   return `${alone} it has no bootstrap address, and knows no other node`

@@ -68,7 +68,9 @@ export class DiskHealth {
     const folder = this.folder
     if (folder === undefined) return undefined
     const { bavail, bsize } = statfsSync(folder)
-    const sizes = FILES.map((name) => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0)
+    const sizes = FILES.map(
+      (name) => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0
+    )
     return { databaseBytes: sizes.reduce((sum, size) => sum + size, 0), freeBytes: bavail * bsize }
   }
 

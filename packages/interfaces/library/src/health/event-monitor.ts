@@ -7,7 +7,12 @@ import { DebouncedCondition } from './condition.ts'
 import { COUNTERS, type CounterName } from './counters.ts'
 import { adviceOnDisks, adviceOnDown, countUp, nodesAre, quorumShortage } from './diagnosis.ts'
 import type { Finding } from './findings.ts'
-import { DOWN_MS, LASTING_PROBLEMS, type LastingProblem, type LoggedFinding } from './lasting-problems.ts'
+import {
+  DOWN_MS,
+  LASTING_PROBLEMS,
+  type LastingProblem,
+  type LoggedFinding
+} from './lasting-problems.ts'
 import type { Snapshot } from './snapshot.ts'
 import { TROUBLE } from './trouble.ts'
 
@@ -69,7 +74,8 @@ const MOVED_COPIES = ['transfers', 'hintsDelivered', 'hintsRehomed'] as const
 
 /** The fault counters that no other event covers. */
 const OTHER_FAULT_COUNTERS = (Object.keys(COUNTERS) as CounterName[]).filter(
-  (name) => TROUBLE.has(name) && name !== 'storesRefused' && !FAILED_REQUESTS.some((one) => one === name)
+  (name) =>
+    TROUBLE.has(name) && name !== 'storesRefused' && !FAILED_REQUESTS.some((one) => one === name)
 )
 
 const REPAIR: LoggedFinding = {
@@ -126,7 +132,9 @@ export class EventMonitor {
 
   /** Whether a node is down, or a condition has yet to end. A later check may then have something to log, even if nothing changes. */
   get isAlert(): boolean {
-    return this.#settledPeers === undefined || this.#conditions.values().some(({ isOpen }) => isOpen)
+    return (
+      this.#settledPeers === undefined || this.#conditions.values().some(({ isOpen }) => isOpen)
+    )
   }
 
   check(snapshot: Snapshot, now: Millis): void {
@@ -173,20 +181,27 @@ export class EventMonitor {
     const known = new Set(peers.map(({ id }) => id))
     const departed = isRing ? [...this.#peers.keys()].filter((id) => !known.has(id)) : []
     // Forget the members that have left, and the oldest peers beyond the limit.
-    for (const id of [...departed, ...[...this.#peers.keys()].slice(0, -PEERS)]) this.#peers.delete(id)
+    for (const id of [...departed, ...[...this.#peers.keys()].slice(0, -PEERS)])
+      this.#peers.delete(id)
 
     const up = countUp(snapshot)
     // A node that the overlay has forgotten is missed only while no other can take its copies.
     if (isRing || up >= snapshot.quorum.n)
       for (const id of this.#down.difference(known)) this.#down.delete(id)
     this.#settledPeers = isSettled && this.#down.size === 0 ? peers : undefined
-    const log = (event: string, ids: readonly string[], what: string, rest?: Partial<UntimedEvent>): void => {
+    const log = (
+      event: string,
+      ids: readonly string[],
+      what: string,
+      rest?: Partial<UntimedEvent>
+    ): void => {
       if (ids.length === 0) return
       const message = `${nodesAre(ids)} ${what}; ${up} ${up === 1 ? 'node is' : 'nodes are'} up`
       this.#log({ level: 'info', event, message, details: { nodes: ids, up }, ...rest })
     }
     // Nodes that are present at the first check are not reported as new.
-    if (this.#counters !== undefined) log('node-joined', joined, isRing ? 'new in the ring' : 'connected')
+    if (this.#counters !== undefined)
+      log('node-joined', joined, isRing ? 'new in the ring' : 'connected')
     log('node-left', departed, 'out of the ring for good')
     const isConnected = peers.some(({ id, connected }) => connected && down.includes(id))
     log('node-down', down, 'down', {
@@ -202,7 +217,8 @@ export class EventMonitor {
     const failed = this.#growth(FAILED_REQUESTS, snapshot)
     const lacksNodes = missing !== undefined || this.#growth(MISSED_QUORUMS, snapshot) > 0
     // Without a quorum, a pause in the failures means only that no client has asked.
-    const isStillFailing = missing !== undefined && this.#conditions.get('unserved')?.isReported === true
+    const isStillFailing =
+      missing !== undefined && this.#conditions.get('unserved')?.isReported === true
     const { sincePauseMs = Number.POSITIVE_INFINITY } = snapshot
     const isOwnFault = missing === undefined && sincePauseMs < AFTER_PAUSE_MS
     const found: LoggedFinding = {
@@ -277,7 +293,8 @@ export class EventMonitor {
     }
     const change = condition.check(holds, now)
     if (change === 'ends') this.#log({ level: 'info', ...ends(showDuration(condition.lastedMs)) })
-    if (!holds && !(isCounted && condition.hasHeldWithin(CLEAR_MS, now))) this.#warnings.delete(name)
+    if (!holds && !(isCounted && condition.hasHeldWithin(CLEAR_MS, now)))
+      this.#warnings.delete(name)
     if (!holds || !condition.isReported) return
     const { kind, level = 'warn', message, cause, details } = found
     // The numbers in the message may have changed.

@@ -44,7 +44,12 @@ export function problemsOf(
   })
 }
 
-export function effectsOf({ failing, isDegraded, unready, beforeStop }: Finding): HealthProblem['effects'] {
+export function effectsOf({
+  failing,
+  isDegraded,
+  unready,
+  beforeStop
+}: Finding): HealthProblem['effects'] {
   const effects: HealthProblem['effects'][number][] = []
   if (failing !== undefined) effects.push('failing')
   if (isDegraded) effects.push('degraded')

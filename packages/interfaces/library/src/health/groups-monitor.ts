@@ -67,7 +67,9 @@ export class GroupsMonitor {
       this.#peers = new Set(isSmall ? peers.flatMap(({ id, up }) => (up === false ? [] : id)) : [])
       const gone = before.difference(this.#peers)
       const hasChanged = gone.size > 0 || !this.#peers.isSubsetOf(before)
-      const missing = gone.union(new Set(peers.filter(({ up }) => up === false).map(({ id }) => id)))
+      const missing = gone.union(
+        new Set(peers.filter(({ up }) => up === false).map(({ id }) => id))
+      )
       // Peers that know of groups say so when they connect, so a node without groups has nothing to find out.
       const mayHaveCostMajority =
         hasGroups && gone.size > 0 && missing.size > failuresSurvived(quorum?.n ?? 1)
@@ -78,8 +80,10 @@ export class GroupsMonitor {
     const stretch = peers.length > FEW_PEERS ? (peers.length / FEW_PEERS) * (1 + this.#jitter) : 1
     const discoveryMs = DISCOVERY_MS * stretch
     // Among many peers, even the first poll for discovery waits a whole interval.
-    const since = peers.length > FEW_PEERS ? Math.max(this.#polledAt, this.#firstCheckAt) : this.#polledAt
-    const mayBeInTrouble = leaderless + this.unavailable > 0 || (isSmall && this.counts.serving === 0)
+    const since =
+      peers.length > FEW_PEERS ? Math.max(this.#polledAt, this.#firstCheckAt) : this.#polledAt
+    const mayBeInTrouble =
+      leaderless + this.unavailable > 0 || (isSmall && this.counts.serving === 0)
     const isDiscoveryDue = now - since >= discoveryMs
     const isWanted = hasGroups ? isStale || mayBeInTrouble : isSmall && (isStale || isDiscoveryDue)
     const intervalMs = Math.max(INTERVAL_MS, INTERVAL_MS_PER_GROUP * groups)

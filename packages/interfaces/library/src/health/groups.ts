@@ -27,13 +27,18 @@ export function judgeGroups(
   n = 1
 ): GroupsVerdict {
   const isHealthy = ({ node, state }: GroupMember): boolean => state === 'current' && !isDown(node)
-  const everybody = ({ members, outgoing = [] }: GroupView): GroupMember[] => [...members, ...outgoing]
+  const everybody = ({ members, outgoing = [] }: GroupView): GroupMember[] => [
+    ...members,
+    ...outgoing
+  ]
   const spareMembers = (members: readonly GroupMember[]): number =>
     members.filter(isHealthy).length - (Math.floor(members.length / 2) + 1)
   const phrase = (found: readonly GroupView[], one: string, many: string): string =>
     `${found.length} of the ${groups.length} groups of ordered objects ${found.length === 1 ? one : many}`
 
-  const absent = new Set(groups.flatMap(everybody).flatMap((one) => (isHealthy(one) ? [] : one.node)))
+  const absent = new Set(
+    groups.flatMap(everybody).flatMap((one) => (isHealthy(one) ? [] : one.node))
+  )
   const nodes = [...absent]
   const lost = groups.filter(({ state }) => state === 'lost')
   // Only a leader knows which members have caught up. Followers still name it for a moment after it has gone.
@@ -53,10 +58,17 @@ export function judgeGroups(
   const stuck = groups.filter(
     ({ state, members }) =>
       state === 'lost' ||
-      (members.length > 0 && 2 * members.filter(({ node }) => isDown(node)).length >= members.length)
+      (members.length > 0 &&
+        2 * members.filter(({ node }) => isDown(node)).length >= members.length)
   )
 
-  const stateOf = (kind: string, found: readonly GroupView[], one: string, many: string, what: string) =>
+  const stateOf = (
+    kind: string,
+    found: readonly GroupView[],
+    one: string,
+    many: string,
+    what: string
+  ) =>
     found.length === 0 ? undefined : { kind, nodes, message: `${phrase(found, one, many)} ${what}` }
   const leaderless =
     stateOf('groups-lost', lost, 'has', 'have', 'no majority') ??
@@ -96,7 +108,9 @@ export function groupFindings(
   const message = worst.message + absentText(worst.nodes.filter((node) => !down.includes(node)))
   const common = { ...worst, message, warning, beforeStop }
   if (warning === undefined)
-    return [{ ...common, level: 'info', remedy: 'Stop a node only if ordered objects may be unavailable' }]
+    return [
+      { ...common, level: 'info', remedy: 'Stop a node only if ordered objects may be unavailable' }
+    ]
   const failing = verdict.failing ?? (isLeaderless ? warning : undefined)
   const level = failing === undefined ? 'warn' : 'error'
   const remedy = 'Start any member that is down: the groups then recover by themselves'

@@ -11,10 +11,22 @@ import type { GroupView, Node } from '@halley/cores'
 import { type Counters, HalleyError } from '@halley/local-client'
 import { defined, type Millis, type Quorum } from '@halley/model'
 import type { Network, PeerView } from '@halley/network'
-import type { BudgetsView, CopiesView, GroupsView, HealthView, Readiness, Status } from '../api/api.ts'
+import type {
+  BudgetsView,
+  CopiesView,
+  GroupsView,
+  HealthView,
+  Readiness,
+  Status
+} from '../api/api.ts'
 import type { AddressBook } from '../driver/disk/address-book.ts'
 import type { OperatorRequests } from '../driver/operator-requests.ts'
-import { copyFindings, nodeFindings, peerClockFindings, quorumFindings } from './cluster-problems.ts'
+import {
+  copyFindings,
+  nodeFindings,
+  peerClockFindings,
+  quorumFindings
+} from './cluster-problems.ts'
 import { type Copies, CountTimes, copiesText, isFullyReplicated } from './copies.ts'
 import { downOf, type QuorumView, remedyOf } from './diagnosis.ts'
 import type { DiskHealth } from './disk-health.ts'
@@ -55,7 +67,10 @@ const DRAIN_MS = 10_000
 /** What the checks and the status read of the network. A node of the test network has no more of one. */
 export type ObservedNetwork = Omit<Network, 'send' | 'closest' | 'learn' | 'neighbours' | 'stop'>
 
-export type ObservedDisk = Pick<DiskHealth, 'refusal' | 'warnings' | 'space' | 'copiesWritten' | 'tryAgain'>
+export type ObservedDisk = Pick<
+  DiskHealth,
+  'refusal' | 'warnings' | 'space' | 'copiesWritten' | 'tryAgain'
+>
 
 interface MonitoredNode {
   readonly node: Node
@@ -185,7 +200,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
   usageOf(node: Node): { readonly budgets: BudgetsView; readonly groups?: GroupsView } {
     const plain = node.budgets(this.clock.steady())
     if (node.groups === undefined) return { budgets: plain }
-    const { storedBytes, receiptBytes, storageUsed, ownersFull, short, lateMs } = node.groupsCondition
+    const { storedBytes, receiptBytes, storageUsed, ownersFull, short, lateMs } =
+      node.groupsCondition
     return {
       budgets: {
         ...plain,
@@ -212,7 +228,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       monitored.copies.check(),
       this.#polled(requests.survey('order.survey'))
     ])
-    const verdict = groups.length === 0 ? undefined : judgeGroups(groups, (id) => node.isDown(id), quorum.n)
+    const verdict =
+      groups.length === 0 ? undefined : judgeGroups(groups, (id) => node.isDown(id), quorum.n)
     const snapshot = this.#snapshotOf(monitored)
     const text = copiesText(copies)
     const logged = new Set(this.#monitor.warnings.keys())
@@ -225,7 +242,10 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       ...copyFindings(snapshot, copies),
       ...quorumFindings(snapshot, refusing),
       ...this.#findings(monitored, snapshot, warned),
-      ...peerClockFindings(snapshot, node.peers.clocks.wrongPeers(this.clock.steady(), this.clock.wall())),
+      ...peerClockFindings(
+        snapshot,
+        node.peers.clocks.wrongPeers(this.clock.steady(), this.clock.wall())
+      ),
       ...groupFindings(verdict, [...this.#monitor.down, ...downOf(snapshot)], isLeaderless)
     ]
     const failing = sentencesOf(findings, 'failing')
@@ -233,7 +253,8 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     const remedy = isLost ? LOST_REMEDY : remedyOf(snapshot)
     const hasOnlyOrdered = copies.objects === 0 && isFullyReplicated(copies)
     return {
-      summary: verdict === undefined ? text : `${hasOnlyOrdered ? '' : `${text}; `}${verdict.summary}`,
+      summary:
+        verdict === undefined ? text : `${hasOnlyOrdered ? '' : `${text}; `}${verdict.summary}`,
       copies,
       ...(verdict === undefined ? {} : { groups }),
       ...(failing.length > 0 && { failing }),
@@ -284,7 +305,11 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
   }
 
   /** The findings that can make the node unready. None reads the disk, because anybody may send a probe. */
-  #probedFindings({ network }: MonitoredNode, snapshot: Snapshot, warned: ReadonlySet<string>): Finding[] {
+  #probedFindings(
+    { network }: MonitoredNode,
+    snapshot: Snapshot,
+    warned: ReadonlySet<string>
+  ): Finding[] {
     return [
       ...(this.#isDraining ? [STOPPING] : []),
       ...lastingFindings(snapshot, warned),
@@ -337,7 +362,9 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
   /** Starts the status poll and the count of copies, if they are due. */
   #askOthers(monitored: MonitoredNode, snapshot: Snapshot, now: Millis): void {
     this.#askedAt = now
-    if (this.#groups.begins(snapshot, monitored.node.groups !== undefined, now, monitored.node.groups))
+    if (
+      this.#groups.begins(snapshot, monitored.node.groups !== undefined, now, monitored.node.groups)
+    )
       this.#polled(monitored.requests.surveyInBackground()).catch(unlessStopping)
     // For a count, a visiting node would dial every home that its lookups have asked. It does so only to see whether a shortage has ended.
     const isShort = snapshot.copies !== undefined && snapshot.copies.short.length > 0
@@ -372,7 +399,9 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
       }
     }
     const { all, connected } = this.#homes
-    const members = membership?.members.filter(({ id, status }) => status === 'joined' && id !== network.self)
+    const members = membership?.members.filter(
+      ({ id, status }) => status === 'joined' && id !== network.self
+    )
     const listed = members ?? all
     // The core suspects a peer whose disk hangs whenever a write times out, and trusts it at the next ping. The reports must not flap with that.
     const isDown = (id: string): boolean =>

@@ -4,7 +4,14 @@ import { wallMs } from '@halley/clock'
 import { describeWait } from '@halley/cores'
 import { type Millis, showDuration } from '@halley/model'
 import { copiesText } from './copies.ts'
-import { adviceOnDisks, downOf, quorumShortage, RAISE_DESCRIPTORS, remedyOf, SET_CLOCK } from './diagnosis.ts'
+import {
+  adviceOnDisks,
+  downOf,
+  quorumShortage,
+  RAISE_DESCRIPTORS,
+  remedyOf,
+  SET_CLOCK
+} from './diagnosis.ts'
 import { effectsOf, type Finding } from './findings.ts'
 import type { Snapshot } from './snapshot.ts'
 import { hungDisks, silentSandboxes, slowDisks } from './stall-problems.ts'
@@ -36,7 +43,9 @@ export interface LastingProblem {
   /** The log reports it again when it spreads to another node. */
   readonly isPerNode?: boolean
   /** The line in the log when it is over. @param lasted such as `40 s` */
-  readonly ends: (lasted: string) => Pick<LoggedFinding, 'message' | 'details'> & { readonly event: string }
+  readonly ends: (
+    lasted: string
+  ) => Pick<LoggedFinding, 'message' | 'details'> & { readonly event: string }
 }
 
 export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
@@ -47,7 +56,8 @@ export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
       return {
         kind: 'ip-version-unreachable',
         message: `this node cannot reach nodes that have only ${cutOffFrom}: no node with both IPv4 and IPv6 relays for it`,
-        remedy: 'Let a node listen on both, and join through it. If there is one, raise its --relay',
+        remedy:
+          'Let a node listen on both, and join through it. If there is one, raise its --relay',
         details: { cutOffFrom }
       }
     },
@@ -76,13 +86,19 @@ export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
         unready: reason
       }
     },
-    ends: (lasted) => ({ event: 'disk-writes', message: `the disk takes writes again, after ${lasted}` })
+    ends: (lasted) => ({
+      event: 'disk-writes',
+      message: `the disk takes writes again, after ${lasted}`
+    })
   },
 
   hungDisks: {
     isPerNode: true,
     find: hungDisks,
-    ends: (lasted) => ({ event: 'disk-answers', message: `no disk hangs any more, after ${lasted}` })
+    ends: (lasted) => ({
+      event: 'disk-answers',
+      message: `no disk hangs any more, after ${lasted}`
+    })
   },
 
   slowDisks: {
@@ -129,7 +145,10 @@ export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
         details: { waitMs: Math.round(waitMs) }
       }
     },
-    ends: (lasted) => ({ event: 'overload-over', message: `this node has enough CPU again, after ${lasted}` })
+    ends: (lasted) => ({
+      event: 'overload-over',
+      message: `this node has enough CPU again, after ${lasted}`
+    })
   },
 
   storage: {
@@ -185,7 +204,10 @@ export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
         failing: message
       }
     },
-    ends: (lasted) => ({ event: 'keys-served', message: `no keys are refused any more, after ${lasted}` })
+    ends: (lasted) => ({
+      event: 'keys-served',
+      message: `no keys are refused any more, after ${lasted}`
+    })
   },
 
   groups: {
@@ -204,7 +226,10 @@ export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
         details: { groups }
       }
     },
-    ends: (lasted) => ({ event: 'groups-led', message: `all groups have leaders again, after ${lasted}` })
+    ends: (lasted) => ({
+      event: 'groups-led',
+      message: `all groups have leaders again, after ${lasted}`
+    })
   },
 
   exposed: {
@@ -217,7 +242,10 @@ export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
         remedy: 'Start all nodes with --secret-file'
       }
     },
-    ends: () => ({ event: 'groups-closed', message: 'this node is no longer reachable from other machines' })
+    ends: () => ({
+      event: 'groups-closed',
+      message: 'this node is no longer reachable from other machines'
+    })
   },
 
   clock: {
@@ -276,7 +304,10 @@ export const LASTING_PROBLEMS: Readonly<Record<string, LastingProblem>> = {
 }
 
 /** @param warned the names of the entries that have lasted long enough for a warning */
-export function lastingFindings(snapshot: Snapshot, warned: Pick<ReadonlySet<string>, 'has'>): Finding[] {
+export function lastingFindings(
+  snapshot: Snapshot,
+  warned: Pick<ReadonlySet<string>, 'has'>
+): Finding[] {
   return Object.entries(LASTING_PROBLEMS).flatMap(([name, { find }]) => {
     const found = find(snapshot)
     if (found === undefined) return []

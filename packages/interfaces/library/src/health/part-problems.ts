@@ -44,7 +44,9 @@ export function warningFindings(
   kind: keyof typeof REMEDIES,
   warnings: string | readonly string[] = []
 ): Finding[] {
-  return [warnings].flat().map((warning) => ({ kind, message: warning, remedy: REMEDIES[kind], warning }))
+  return [warnings]
+    .flat()
+    .map((warning) => ({ kind, message: warning, remedy: REMEDIES[kind], warning }))
 }
 
 export function lossFindings(lost: ReadonlySet<string>): Finding[] {
@@ -79,7 +81,8 @@ export function mismatchFindings(network: Connections): Finding[] {
       unready: reason === misfit ? unready : undefined
     })
   )
-  if (misfit === undefined || findings.some((finding) => finding.unready !== undefined)) return findings
+  if (misfit === undefined || findings.some((finding) => finding.unready !== undefined))
+    return findings
   const remedy = 'Start this node with the same settings as the others'
   return [...findings, { kind: 'node-misfit', message: unready, remedy, unready }]
 }

@@ -15,13 +15,18 @@ export function faultLog(log: Log, now: () => number): Report {
     event: 'peer-fault',
     message: `closed the connection to ${peer}`,
     cause: `${details.protocol}: ${message}`,
-    remedy: 'If that is not a node of yours, keep it out with --secret-file. Otherwise please report this'
+    remedy:
+      'If that is not a node of yours, keep it out with --secret-file. Otherwise please report this'
   }))
 }
 
 /** @param now the monotonic clock */
 export function handlerLog(log: Log, now: () => number): Report {
-  return throttled(log, now, ({ message }) => ({ level: 'error', event: 'libp2p-handler-failed', message }))
+  return throttled(log, now, ({ message }) => ({
+    level: 'error',
+    event: 'libp2p-handler-failed',
+    message
+  }))
 }
 
 /** @param now the monotonic clock */

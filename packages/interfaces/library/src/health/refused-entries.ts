@@ -28,7 +28,8 @@ export function refusalLog(
       message: `refused an entry of ${JSON.stringify(signedKey(key))} from ${from}; further ones like it are only counted`,
       cause: message,
       ...(isLie && {
-        remedy: 'If that is a node, it is dishonest or its disk is damaged. --secret-file keeps strangers out'
+        remedy:
+          'If that is a node, it is dishonest or its disk is damaged. --secret-file keeps strangers out'
       }),
       details: { key: signedKey(key), from, code }
     })

@@ -175,7 +175,9 @@ export function isWaitedFor(message: Message): message is Rpc {
 }
 
 function textOf(rpc: Rpc): string {
-  return rpc.type === 'request' ? operationOf(rpc.request) : `${rpc.type} ${JSON.stringify(bareKey(rpc.key))}`
+  return rpc.type === 'request'
+    ? operationOf(rpc.request)
+    : `${rpc.type} ${JSON.stringify(bareKey(rpc.key))}`
 }
 
 function operationOf({ op, key }: ClientRequest): string {

@@ -76,5 +76,9 @@ function includesSelf({ self }: Snapshot, nodes: readonly string[]): boolean {
 /** The cluster as it would be if these nodes stored nothing. */
 function without(snapshot: Snapshot, nodes: readonly string[]): QuorumView {
   const peers = snapshot.peers.filter(({ id }) => !nodes.includes(id))
-  return { peers, quorum: snapshot.quorum, isVisitor: snapshot.isVisitor || includesSelf(snapshot, nodes) }
+  return {
+    peers,
+    quorum: snapshot.quorum,
+    isVisitor: snapshot.isVisitor || includesSelf(snapshot, nodes)
+  }
 }

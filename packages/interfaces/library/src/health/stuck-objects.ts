@@ -6,24 +6,27 @@ import type { HealthNotice } from '@halley/model/problems'
 
 const NAMED_KEYS = 10
 
-const NOTICES: Record<StuckKind, { readonly kind: string; readonly what: string; readonly remedy: string }> =
-  {
-    siblings: {
-      kind: 'siblings-lasting',
-      what: 'siblings that nothing merges',
-      remedy: 'Deploy code with crdt fields or an onMerge, or put one value with the context of a get'
-    },
-    merge: {
-      kind: 'merge-failing',
-      what: 'a merge that keeps failing',
-      remedy: 'Deploy code whose onMerge succeeds, or make room for its result'
-    },
-    timer: {
-      kind: 'timer-stuck',
-      what: 'a timer that cannot write',
-      remedy: 'Start missing nodes, make room, merge the siblings, or let the object use less of its budget'
-    }
+const NOTICES: Record<
+  StuckKind,
+  { readonly kind: string; readonly what: string; readonly remedy: string }
+> = {
+  siblings: {
+    kind: 'siblings-lasting',
+    what: 'siblings that nothing merges',
+    remedy: 'Deploy code with crdt fields or an onMerge, or put one value with the context of a get'
+  },
+  merge: {
+    kind: 'merge-failing',
+    what: 'a merge that keeps failing',
+    remedy: 'Deploy code whose onMerge succeeds, or make room for its result'
+  },
+  timer: {
+    kind: 'timer-stuck',
+    what: 'a timer that cannot write',
+    remedy:
+      'Start missing nodes, make room, merge the siblings, or let the object use less of its budget'
   }
+}
 
 /** The field `notices`, unless no object is stuck. */
 export function stuckNotices(

@@ -10,16 +10,33 @@ function problemAt(port: number): string {
 
 export function takenPortFinding(port: number): Finding {
   const message = problemAt(port)
-  return { kind: 'udp-port-taken', message, remedy: REMEDY, warning: `${message}: ${REMEDY.toLowerCase()}` }
+  return {
+    kind: 'udp-port-taken',
+    message,
+    remedy: REMEDY,
+    warning: `${message}: ${REMEDY.toLowerCase()}`
+  }
 }
 
 /** @param cause undefined if the node has the port now */
 export function udpPortEvent(port: number, cause: string | undefined): UntimedEvent {
   const details = { port }
   if (cause === undefined)
-    return { level: 'info', event: 'udp-port-open', message: `this node now has UDP port ${port}`, details }
+    return {
+      level: 'info',
+      event: 'udp-port-open',
+      message: `this node now has UDP port ${port}`,
+      details
+    }
   const remedy = `${REMEDY}. This node keeps trying`
-  return { level: 'warn', event: 'udp-port-taken', message: problemAt(port), cause, remedy, details }
+  return {
+    level: 'warn',
+    event: 'udp-port-taken',
+    message: problemAt(port),
+    cause,
+    remedy,
+    details
+  }
 }
 
 export function punchEvent(cause: string): UntimedEvent {

@@ -183,8 +183,10 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     neighbours?.check()
     // A home with a data folder is expected back, unless it has only just joined. So it hands over only if it leaves for good: moving its copies
     // would cost more than its absence.
-    const isEphemeral = options.data === undefined || (heldCount === 0 && standing?.isNew(identity.id))
-    let left = standing !== undefined && (isLeaving || isEphemeral) ? await requests.handOver(isLeaving) : 0
+    const isEphemeral =
+      options.data === undefined || (heldCount === 0 && standing?.isNew(identity.id))
+    let left =
+      standing !== undefined && (isLeaving || isEphemeral) ? await requests.handOver(isLeaving) : 0
     // A handover has included the groups, and has had its time.
     if (standing?.role !== 'leaving') left = await requests.excuse()
     if (left > 0) health.log(handoverFailed(left))
@@ -197,7 +199,9 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
 /** Whether any node beyond this machine may join. */
 function admitsStrangers(network: Network): boolean {
   const cluster = network.cluster?.()
-  return cluster !== undefined && cluster.secret !== 'required' && !network.addresses().every(isConfined)
+  return (
+    cluster !== undefined && cluster.secret !== 'required' && !network.addresses().every(isConfined)
+  )
 }
 
 type Cores = Awaited<ReturnType<typeof createCores>>
@@ -208,7 +212,10 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
   const { storage, versionsFile, addressBook, electorate } = opened
   const onStalled = (isPresent: boolean): void =>
     feed({ type: 'node.symptom', symptom: 'sandbox', isPresent })
-  const sandbox = new SandboxOnDemand((report) => startSandbox(options, settings, report), onStalled)
+  const sandbox = new SandboxOnDemand(
+    (report) => startSandbox(options, settings, report),
+    onStalled
+  )
   closers.push(() => sandbox.close())
 
   const poster = await posterOf(destinations)
@@ -283,7 +290,19 @@ async function createCores(opened: Opened, classes: () => NodeClasses, closers: 
     feed({ type: 'node.symptom', symptom: 'disk', isPresent: pace === 'hung' })
     feed({ type: 'node.symptom', symptom: 'slow-disk', isPresent: pace === 'slow' })
   }
-  return { node, driver, feed, sandbox, classes, requests, logs, activity, address, trust, verifier }
+  return {
+    node,
+    driver,
+    feed,
+    sandbox,
+    classes,
+    requests,
+    logs,
+    activity,
+    address,
+    trust,
+    verifier
+  }
 }
 
 /** The clients for both kinds of object, and what classes need of the node. */
@@ -329,7 +348,12 @@ function createClients(
   })
   const proofs = new Proofs(trust, driver.now, verifier)
   const classParts: ClassParts = {
-    ...classPartsOf(storage, health.log, async (cursor) => (await assembled).export(cursor), stopping),
+    ...classPartsOf(
+      storage,
+      health.log,
+      async (cursor) => (await assembled).export(cursor),
+      stopping
+    ),
     ...scans,
     wall: () => node.peers.clocks.majorityTime(steadyNow(), wallMs()),
     eventRules: settings,
@@ -339,7 +363,8 @@ function createClients(
     clients: { plain: client, ordered: clientWith(orderedKey) },
     evaluate: (invocation) => evaluate(sandbox, invocation, { id: identity.id, address }),
     queries: {
-      run: (asked) => evaluate(sandbox, asked, { id: identity.id, address, logs, resumesInline: true }),
+      run: (asked) =>
+        evaluate(sandbox, asked, { id: identity.id, address, logs, resumesInline: true }),
       prove: (request, caller) => proofs.prove(request, caller),
       signIn: provider,
       onPrice: publishPrice,
@@ -417,12 +442,20 @@ async function connect(
     driver.events.onConnected(peer, agent)
     neighbours?.check()
   }
-  const events = { ...driver.events, onConnected, onRole, onHandlerFailed: handlerLog(health.log, steadyMs) }
+  const events = {
+    ...driver.events,
+    onConnected,
+    onRole,
+    onHandlerFailed: handlerLog(health.log, steadyMs)
+  }
   const forgetAfterMs = settings.isClosed ? forgetAfter(settings.standInAfterMs) : FORGET_MS
   const network = await joinNetwork(opened, { cluster, role, events, lastPorts, forgetAfterMs })
   closers.push(() => network.stop())
   closers.push(keepAddressBook(opened, network, { node, driver }))
-  driver.start(network, ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : []))
+  driver.start(
+    network,
+    ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : [])
+  )
   started.resolve()
   // After a restart of all nodes, the sandbox then loads during the elections instead of after them.
   if (classes().catalog.records.size > 0) sandbox.warmUp()
@@ -518,7 +551,8 @@ function keepAddressBook(
     void write()
   }, MEETING_MS).unref()
   const versions = onDemand(ADDRESS_BOOK_MS, () => void writeVersions())
-  driver.onIterationEnded = () => versionsFile.lacks(node.peers.versions.stored) && versions.request()
+  driver.onIterationEnded = () =>
+    versionsFile.lacks(node.peers.versions.stored) && versions.request()
   const ends = [
     () => clearTimeout(settling),
     everyChange(network, ADDRESS_BOOK_MS, () => void write()),

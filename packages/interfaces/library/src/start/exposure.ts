@@ -74,7 +74,12 @@ function threatTo({ [SERVERS]: servers = [], jwtKeys, placement }: Exposure): st
 /** How strangers reach the node. One that only dials is reached over that connection, and through relays. */
 function wayIn(options: Exposure, remembered: readonly string[]): string | undefined {
   const { listen, announce, bootstrap, mdns } = options
-  const ways = { 'listens on': listen, announces: announce, joins: bootstrap, remembers: remembered }
+  const ways = {
+    'listens on': listen,
+    announces: announce,
+    joins: bootstrap,
+    remembers: remembered
+  }
   for (const [verb, addresses = []] of Object.entries(ways)) {
     const reachable = addresses.find(isReachable)
     if (reachable !== undefined) return `${verb} ${reachable.trim()}`

@@ -63,6 +63,12 @@ export function checkOptions(options: CreateNodeOptions): void {
   )
   if (idsIn(options.allowExport).includes('*') && !isClosed(options)) {
     if (options.log === undefined) warn([TRUSTS_EVERYBODY])
-    else options.log({ at: wallMs(), level: 'warn', event: 'option-mistaken', message: TRUSTS_EVERYBODY })
+    else
+      options.log({
+        at: wallMs(),
+        level: 'warn',
+        event: 'option-mistaken',
+        message: TRUSTS_EVERYBODY
+      })
   }
 }

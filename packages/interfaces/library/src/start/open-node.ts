@@ -11,7 +11,12 @@ import { join } from 'node:path'
 import { guarded } from '@halley/clock'
 import { membersOn } from '@halley/cores'
 import { Counters, HalleyError } from '@halley/local-client'
-import { createIdentity, type Identity, identityFromKey, loadOrCreateIdentity } from '@halley/network'
+import {
+  createIdentity,
+  type Identity,
+  identityFromKey,
+  loadOrCreateIdentity
+} from '@halley/network'
 import { createMemoryStorage, openLmdbStorage, type Storage, witnessed } from '@halley/storage'
 import { Audience } from '../auth/audience.ts'
 import type { Provider } from '../auth/sign-in/provider.ts'
@@ -58,17 +63,22 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
   const provider = await providerOf(options, health)
   closers.push(() => provider?.close())
   health.provider = provider
-  const unwatched = await storageOf(options, identity, health).catch(async (error: { code?: string }) => {
-    // The key that this start has saved is not the database's, and would keep the right one from being accepted.
-    if (data !== undefined && !hadKey && error.code === 'FOLDER_OF_ANOTHER_NODE')
-      await rm(join(data, 'identity.key'))
-    throw error
-  })
+  const unwatched = await storageOf(options, identity, health).catch(
+    async (error: { code?: string }) => {
+      // The key that this start has saved is not the database's, and would keep the right one from being accepted.
+      if (data !== undefined && !hadKey && error.code === 'FOLDER_OF_ANOTHER_NODE')
+        await rm(join(data, 'identity.key'))
+      throw error
+    }
+  )
   const diskWatchdog = new DiskWatchdog(unwatched)
   const storage = health.disk.watched(diskWatchdog.storage)
   for (const address of options.announce ?? [])
     if (UNDIALABLE.test(address))
-      health.log({ ...ANNOUNCE_UNDIALABLE, message: `no peer can dial the announced address ${address}` })
+      health.log({
+        ...ANNOUNCE_UNDIALABLE,
+        message: `no peer can dial the announced address ${address}`
+      })
   for (const sender of new Set([...destinations.values()].flatMap(({ classes }) => classes)))
     for (const message of closedPaths(destinations, sender))
       health.log({ level: 'warn', event: 'destination-closed', message })
@@ -118,7 +128,10 @@ export async function openNode(options: CreateNodeOptions, closers: Closers) {
 }
 
 /** The node's identity. @param given the one that the program has passed. A data folder keeps it too, so that the commands can open that folder */
-async function identityOf(data: string | undefined, given: Identity | undefined): Promise<Identity> {
+async function identityOf(
+  data: string | undefined,
+  given: Identity | undefined
+): Promise<Identity> {
   if (data === undefined) return given ?? createIdentity()
   const stored = await loadOrCreateIdentity(join(data, 'identity.key'), given)
   if (given === undefined || given.id === stored.id) return stored
@@ -129,7 +142,10 @@ async function identityOf(data: string | undefined, given: Identity | undefined)
   )
 }
 
-async function providerOf(options: CreateNodeOptions, { log }: Health): Promise<Provider | undefined> {
+async function providerOf(
+  options: CreateNodeOptions,
+  { log }: Health
+): Promise<Provider | undefined> {
   if ((options.jwtKeys ?? options.jwtIssuer ?? options.jwtAudience) === undefined) return undefined
   // Loaded on demand, so that other nodes never load jose.
   const { Provider } = await import('../auth/sign-in/provider.ts')
@@ -197,7 +213,8 @@ const WITNESS_FAILED = {
 const MEMBERS_DROPPED = {
   level: 'warn',
   event: 'seats-dropped',
-  message: 'this node gave up its memberships of the groups of ordered objects, and joins them as a newcomer',
+  message:
+    'this node gave up its memberships of the groups of ordered objects, and joins them as a newcomer',
   cause: 'the data folder is a backup or a copy, so it may have forgotten votes and writes',
   remedy:
     'The other members fill it again. Only if most of them are gone for good, see "halley recover", which can lose acknowledged writes. To move a stopped node and keep its memberships, start it with --moved the first time'

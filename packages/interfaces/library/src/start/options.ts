@@ -31,7 +31,8 @@ import type { DestinationOptions } from '../driver/webhooks/destinations.ts'
 import type { LogEvent } from '../health/event-monitor.ts'
 import type { DeclaredOptions } from './declared-options.ts'
 
-export interface CreateNodeOptions<Services extends ServiceMap = ServiceMap> extends DeclaredOptions {
+export interface CreateNodeOptions<Services extends ServiceMap = ServiceMap>
+  extends DeclaredOptions {
   /** Folder for the identity and the objects of the node. Default: none, the node keeps everything in memory. */
   readonly data?: string
   /** The node's Ed25519 key, as [libp2p](../build/libp2p.md) makes it. A data folder keeps it, and refuses any other. Default: that of the data folder, or a new one. */
@@ -123,10 +124,13 @@ export function nodeOptions(options: CreateNodeOptions): NodeOptions {
     const row = (TUNING_OPTIONS as OptionTable)[name]
     const least = row?.type === 'duration' && row.mayBeZero ? 0 : 1
     if (typeof value !== 'number' || !Number.isInteger(value) || value < least) {
-      throw badTuning(`tuning ${name} is ${String(value)}; it must be a whole number of at least ${least}`)
+      throw badTuning(
+        `tuning ${name} is ${String(value)}; it must be a whole number of at least ${least}`
+      )
     }
   }
-  const { partitions = NODE_DEFAULTS.partitions, transfersAtOnce = NODE_DEFAULTS.transfersAtOnce } = tuning
+  const { partitions = NODE_DEFAULTS.partitions, transfersAtOnce = NODE_DEFAULTS.transfersAtOnce } =
+    tuning
   if (partitions > RING_PARTITIONS || !Number.isInteger(Math.log2(partitions)))
     throw badTuning(`${partitions} partitions; a power of two up to ${RING_PARTITIONS} is allowed`)
   if ((tuning.orderedGroups ?? 0) > MAX_GROUPS)
@@ -158,7 +162,10 @@ export function isClosed({ secrets = [], secretOptional = false }: CreateNodeOpt
 export function isPrivate(options: CreateNodeOptions, remembered: readonly string[]): boolean {
   const { listen = [], announce = [], bootstrap = [], mdns } = options
   const addresses = [...listen, ...announce, ...bootstrap, ...remembered]
-  return isClosed(options) || (mdns !== true && !(OPEN_ON_LOOPBACK in options) && addresses.every(isConfined))
+  return (
+    isClosed(options) ||
+    (mdns !== true && !(OPEN_ON_LOOPBACK in options) && addresses.every(isConfined))
+  )
 }
 
 /** How far the node trusts its peers at its start. @param remembered as for `isPrivate` */
@@ -168,7 +175,13 @@ export function trustOf(
 ): Required<PeerRules> & Pick<NodeOptions, 'isPrivate'> {
   const isOpenNetwork = !isPrivate(options, remembered)
   const [exporters, queriers] = [idsIn(options.allowExport), idsIn(options.allowQuery)]
-  return { isPrivate: !isOpenNetwork, limitsCopies: !isClosed(options), isOpenNetwork, exporters, queriers }
+  return {
+    isPrivate: !isOpenNetwork,
+    limitsCopies: !isClosed(options),
+    isOpenNetwork,
+    exporters,
+    queriers
+  }
 }
 
 export function idsIn(option: readonly string[] | undefined): string[] {
@@ -212,7 +225,9 @@ function placementOf(options: CreateNodeOptions): Placement {
   if (options.visitor === true && placement === 'ring')
     throw badPlacement('a visitor needs placement xor: every member of a ring stores')
   if (options.leaveOnStop === true && placement === 'ring')
-    throw badPlacement('leaveOnStop needs placement xor: a member leaves a ring with "halley leave"')
+    throw badPlacement(
+      'leaveOnStop needs placement xor: a member leaves a ring with "halley leave"'
+    )
   if (zone !== undefined && !(zone.length <= MEMBER_ZONE_CHARACTERS && /^[!-~]+$/.test(zone)))
     throw badPlacement(
       `the zone "${zone.slice(0, 100)}"; 1 to ${MEMBER_ZONE_CHARACTERS} printable ASCII characters without spaces are allowed`

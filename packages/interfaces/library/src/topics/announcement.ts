@@ -62,7 +62,9 @@ export class Announcement {
     const hasFailed = this.#triedAt !== last.at
     if (!hasFailed && String(addresses) !== String(last.addresses)) return true
     if (this.#since(this.#triedAt) < RETRY_MS) return false
-    const moves = coordinates?.vector.map((ms, axis) => ms - (last.coordinates?.vector[axis] ?? Infinity))
+    const moves = coordinates?.vector.map(
+      (ms, axis) => ms - (last.coordinates?.vector[axis] ?? Infinity)
+    )
     return hasFailed || this.#since(last.at) >= RENEW_MS || Math.hypot(...(moves ?? [])) > MOVED_MS
   }
 
@@ -71,7 +73,8 @@ export class Announcement {
     const [at, body, last] = [now(), encodeContact(contact), this.#descent]
     this.#triedAt = at
     this.#descent = undefined
-    for (const [bucket, time] of this.#stored) if (at - time > LIFETIME_MS) this.#stored.delete(bucket)
+    for (const [bucket, time] of this.#stored)
+      if (at - time > LIFETIME_MS) this.#stored.delete(bucket)
     const path = await pathOf(this.#root, key, contact.coordinates)
     const depth = last && this.#since(last.at) < DESCEND_MS ? path.indexOf(last.bucket) : 0
     const shortcut = depth > 1 ? last : undefined

@@ -36,7 +36,12 @@ export function peerOf({ publicKey }: PrivateKey): string {
   return Buffer.from(publicKey.raw).toString('hex')
 }
 
-export async function signEntry(key: PrivateKey, bucket: string, at: number, body: string): Promise<Entry> {
+export async function signEntry(
+  key: PrivateKey,
+  bucket: string,
+  at: number,
+  body: string
+): Promise<Entry> {
   const signature = await key.sign(Buffer.from(signedText(bucket, at, body)))
   return { peer: peerOf(key), at, body, signature: Buffer.from(signature).toString('hex') }
 }
@@ -48,10 +53,15 @@ const verdicts = new LruMap<string, boolean>(16_384)
 export function isAuthentic(bucket: string, entry: unknown): entry is Entry {
   const { peer, at, body, signature } = Object(entry)
   if (![peer, body, signature].every((text) => typeof text === 'string')) return false
-  if (!/^[0-9a-f]{64}$/.test(peer) || !Number.isSafeInteger(at) || body.length > BODY_CHARACTERS) return false
+  if (!/^[0-9a-f]{64}$/.test(peer) || !Number.isSafeInteger(at) || body.length > BODY_CHARACTERS)
+    return false
   const base64 = (hex: string): string => Buffer.from(hex, 'hex').toString('base64url')
-  const verify = (): boolean => isSigned(base64(peer), signedText(bucket, at, body), base64(signature))
-  return verdicts.getOrInsertComputed(sha256(JSON.stringify([bucket, peer, at, body, signature])), verify)
+  const verify = (): boolean =>
+    isSigned(base64(peer), signedText(bucket, at, body), base64(signature))
+  return verdicts.getOrInsertComputed(
+    sha256(JSON.stringify([bucket, peer, at, body, signature])),
+    verify
+  )
 }
 
 function signedText(bucket: string, at: number, body: string): string {
@@ -61,9 +71,12 @@ function signedText(bucket: string, at: number, body: string): string {
 /** If the addresses do not all fit, public and relayed ones are preferred to private ones, and those to loopback. */
 export function encodeContact({ addresses, coordinates }: Contact): string {
   const rank = (address: Multiaddr): number =>
-    String(address).includes('/p2p-circuit') ? 0 : Number(isPrivate(address)) + Number(isLoopback(address))
+    String(address).includes('/p2p-circuit')
+      ? 0
+      : Number(isPrivate(address)) + Number(isLoopback(address))
   const kept = addresses.toSorted((a, b) => rank(a) - rank(b))
-  const toAscii = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+  const toAscii = (character: string): string =>
+    `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
   for (; ; kept.pop()) {
     const body = JSON.stringify({ addresses: kept, coordinates }).replace(/[^ -~]/g, toAscii)
     if (body.length <= BODY_CHARACTERS) return body
@@ -76,7 +89,10 @@ export function decodeContact(body: string): Contact | undefined {
     const { addresses, coordinates } = JSON.parse(body)
     const usable = peerAddresses(addresses)
     if (usable.length === 0 && addresses.length > 0) return undefined
-    return { addresses: usable, coordinates: isCoordinate(Object(coordinates)) ? coordinates : undefined }
+    return {
+      addresses: usable,
+      coordinates: isCoordinate(Object(coordinates)) ? coordinates : undefined
+    }
   } catch {
     return undefined
   }

@@ -15,7 +15,8 @@ export class JoiningTopics extends NodeTopics implements JoinableTopics {
   }
 
   async join(topic: string | Uint8Array, options?: SwarmOptions): Promise<Swarm> {
-    if (this.#hasEnded) throw new HalleyError('STOPPING', 'this node has stopped, and joins no topic')
+    if (this.#hasEnded)
+      throw new HalleyError('STOPPING', 'this node has stopped, and joins no topic')
     this.#swarms ??= this.#load(this).catch((error: unknown) => {
       this.#swarms = undefined
       throw error

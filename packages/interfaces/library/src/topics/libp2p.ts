@@ -34,7 +34,10 @@ export function contentRouter(started: () => Promise<NodeTopics>): ContentRoutin
       },
       async *findProviders({ multihash }, { signal } = {}) {
         const topics = await untilAborted(started(), signal)
-        for (const { id, multiaddrs } of await topics.find(multihash.bytes, { includeSelf: true, signal }))
+        for (const { id, multiaddrs } of await topics.find(multihash.bytes, {
+          includeSelf: true,
+          signal
+        }))
           yield { id: peerIdFromString(id), multiaddrs, routing: 'halley' }
       }
     }

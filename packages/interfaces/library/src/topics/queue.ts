@@ -38,7 +38,10 @@ export class Queue {
   #state: 'open' | 'draining' | 'closed' = 'open'
   #onIdle = (): void => {}
 
-  constructor(sleep: (ms: number) => Promise<void>, isRetried: (error: unknown) => boolean = isTransient) {
+  constructor(
+    sleep: (ms: number) => Promise<void>,
+    isRetried: (error: unknown) => boolean = isTransient
+  ) {
     this.#sleep = sleep
     this.#isRetried = isRetried
   }

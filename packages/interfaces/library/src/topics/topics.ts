@@ -130,7 +130,8 @@ export class NodeTopics implements Topics {
     const root = rootOf(topic)
     const check = (): void => {
       signal?.throwIfAborted()
-      if (this.#isStopped) throw new HalleyError('STOPPING', 'this node has stopped, and announces nothing')
+      if (this.#isStopped)
+        throw new HalleyError('STOPPING', 'this node has stopped, and announces nothing')
     }
     check()
     const announced = this.#queue.run(root, 'call', async () => {
@@ -163,15 +164,22 @@ export class NodeTopics implements Topics {
     const { key, idOf, coordinates } = this.#parts
     const path = await pathOf(rootOf(topic), key, coordinates())
     // One of the entries may be this node's.
-    const entries = await untilAborted(this.#tree.collect(path, limit + 1, signal, onShortfall), signal)
+    const entries = await untilAborted(
+      this.#tree.collect(path, limit + 1, signal, onShortfall),
+      signal
+    )
     const [self, here, now] = [peerOf(key), coordinates(), this.#parts.now()]
     const peers = entries.flatMap(({ peer, at, body }): TopicPeer[] => {
       const contact = decodeContact(body)
       if (contact === undefined || (peer === self && !includeSelf)) return []
       const [id, there] = [idOf(peer), contact.coordinates]
-      const multiaddrs = contact.addresses.map((address) => withoutId(address).encapsulate(`/p2p/${id}`))
+      const multiaddrs = contact.addresses.map((address) =>
+        withoutId(address).encapsulate(`/p2p/${id}`)
+      )
       const ageMs = Math.max(0, Math.round(now - at))
-      return [{ id, multiaddrs, ageMs, ...(here && there && { estimatedRttMs: distance(here, there) }) }]
+      return [
+        { id, multiaddrs, ageMs, ...(here && there && { estimatedRttMs: distance(here, there) }) }
+      ]
     })
     return best(peers, limit)
   }
@@ -227,16 +235,25 @@ export class NodeTopics implements Topics {
   }
 
   #report(outcomes: readonly PromiseSettledResult<void>[], done: string): void {
-    const errors = outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? outcome.reason : []))
+    const errors = outcomes.flatMap((outcome) =>
+      outcome.status === 'rejected' ? outcome.reason : []
+    )
     if (errors[0])
-      this.#parts.warn(`${errors.length} of this node's announcements could not be ${done}`, errors[0])
+      this.#parts.warn(
+        `${errors.length} of this node's announcements could not be ${done}`,
+        errors[0]
+      )
   }
 
   /** Waits while the node is getting an address that others can dial. After a wait in vain, nobody waits again until it has got one. */
   async #untilDialable(): Promise<void> {
     const { awaitsAddress = () => false, sleep } = this.#parts
     const wait = async (): Promise<void> => {
-      for (let ms = 0; ms < ADDRESS_MS && awaitsAddress() && !this.#isStopped; ms += ADDRESS_CHECK_MS)
+      for (
+        let ms = 0;
+        ms < ADDRESS_MS && awaitsAddress() && !this.#isStopped;
+        ms += ADDRESS_CHECK_MS
+      )
         await sleep(ADDRESS_CHECK_MS)
     }
     if (awaitsAddress()) this.#addressWait ??= wait()
@@ -261,7 +278,9 @@ function best(peers: readonly TopicPeer[], limit: number): TopicPeer[] {
   const chosen = new Set<TopicPeer>()
   // Each of the latest announcements wins a place, which goes to the nearest peer of about its age. That may be its own peer.
   for (const latest of byAge.slice(0, limit * LATEST_SHARE)) {
-    const nearest = ranked.find((peer) => !chosen.has(peer) && peer.ageMs < latest.ageMs + SAME_AGE_MS)
+    const nearest = ranked.find(
+      (peer) => !chosen.has(peer) && peer.ageMs < latest.ageMs + SAME_AGE_MS
+    )
     chosen.add(nearest as TopicPeer)
   }
   for (const peer of ranked) if (chosen.size < limit) chosen.add(peer)

@@ -14,7 +14,10 @@ import type { PrivateKey } from '@halley/network'
 import { type Entry, isAuthentic, LIFETIME_MS, OVERDUE_MS, WITHDRAWN } from './entries.ts'
 
 // Git may convert line ends, which would change the hash.
-const BUCKET_CODE = readFileSync(new URL('./bucket.aso.js', import.meta.url), 'utf8').replaceAll('\r', '')
+const BUCKET_CODE = readFileSync(new URL('./bucket.aso.js', import.meta.url), 'utf8').replaceAll(
+  '\r',
+  ''
+)
 
 const DIGITS = [0, 1, 2, 3, 4, 5, 6, 7]
 const DEPTH = 12
@@ -117,12 +120,16 @@ export class Tree {
   }
 
   async read(key: string): Promise<Bucket> {
-    const result = await unlessFails('PIN_MISMATCH', this.#parts.client.get(key, { pin: BUCKET_PIN }))
+    const result = await unlessFails(
+      'PIN_MISMATCH',
+      this.#parts.client.get(key, { pin: BUCKET_PIN })
+    )
     if (!result?.found) return { entries: [], spills: result === undefined }
     const now = this.#parts.now()
     const versions = (result.siblings ?? [result]).map(({ value }): Bucket => {
       const { entries, spillsUntil } = Object(value)
-      if (!Array.isArray(entries) || typeof spillsUntil !== 'number') return { entries: [], spills: true }
+      if (!Array.isArray(entries) || typeof spillsUntil !== 'number')
+        return { entries: [], spills: true }
       const authentic = entries.slice(0, MAX_ENTRIES).filter((entry) => isAuthentic(key, entry))
       return {
         entries: authentic.filter(({ at }) => Math.abs(now - at) < LIFETIME_MS),
@@ -179,7 +186,8 @@ export class Tree {
       return true
     }
     const announced = (): Entry[] => [...latest.values()].filter(({ body }) => body !== WITHDRAWN)
-    const renewed = (): Entry[] => announced().filter(({ at }) => this.#parts.now() - at <= OVERDUE_MS)
+    const renewed = (): Entry[] =>
+      announced().filter(({ at }) => this.#parts.now() - at <= OVERDUE_MS)
     for (const key of path) if (!(await visit(key))) break
     for (
       let reads = 0;

@@ -54,7 +54,15 @@ test(
       kill(0)
       restart(0)
       for (const at of [0, 1, 2]) member(at).meetNeighbours()
-      const expected = ['id', 'plain', '\ufeff', '\ufeffclock', '\ufeffid', '\ufeffname', '\ufeff\ufefftwice']
+      const expected = [
+        'id',
+        'plain',
+        '\ufeff',
+        '\ufeffclock',
+        '\ufeffid',
+        '\ufeffname',
+        '\ufeff\ufefftwice'
+      ]
       const keysAt = async (at: number) =>
         (await listKeys(member(at).storage, {}, Number.MAX_SAFE_INTEGER)).keys.map(({ key }) => key)
       for (const at of [1, 2]) {

@@ -19,10 +19,15 @@ test('keys are those of 0.6.0', async () => {
     'halley:topic/f8d405b5bfedc1406abdc7049b4c98deac21dc9d5a80de549b75655d17676e8e/f9535f499f47145959565f54b3e8b904b9e6498b8405b13ffbe8071188190922/'
   )
   const key = await keyOf('ann')
-  const ends = [undefined, place(-41, 40, 0), place(1, -1, -50), place(0, 41, -40)].map(async (there) =>
-    (await pathOf(ROOT, key, there)).at(-1)!.slice(ROOT.length)
+  const ends = [undefined, place(-41, 40, 0), place(1, -1, -50), place(0, 41, -40)].map(
+    async (there) => (await pathOf(ROOT, key, there)).at(-1)!.slice(ROOT.length)
   )
-  assert.deepEqual(await Promise.all(ends), ['04034761066', '44034761066', '31034761066', '12034761066'])
+  assert.deepEqual(await Promise.all(ends), [
+    '04034761066',
+    '44034761066',
+    '31034761066',
+    '12034761066'
+  ])
   assert.equal(PATH[0], ROOT)
   assert.notEqual(rootOf(Uint8Array.of(0xff)), rootOf(Uint8Array.of(0xfe)))
   for (const topic of ['', new Uint8Array(), 7, ['chat'], undefined])
@@ -57,7 +62,9 @@ test('a renewal replaces a bucket that was lost', async () => {
 test('a renewal that fails is reported, and repeated after a pause, even if the addresses have changed', async () => {
   const world = new World()
   let port = 1
-  await (await world.peer('ann', { addresses: () => [`/ip4/192.0.2.1/tcp/${port}`] })).announce('chat')
+  await (await world.peer('ann', { addresses: () => [`/ip4/192.0.2.1/tcp/${port}`] })).announce(
+    'chat'
+  )
   world.takePuts('ann')
   world.before = ({ op }) => op === 'put' && fail('STORAGE_EXCEEDED')
   port = 2
@@ -146,9 +153,12 @@ test('a node that only its own machine can dial is announced, with one warning',
 
 test('if not all addresses fit, relayed and public ones go first, and loopback last', async () => {
   const world = new World()
-  const many = (prefix: string) => Array.from({ length: 45 }, (_, at) => `/ip4/${prefix}.${at}/tcp/1`)
+  const many = (prefix: string) =>
+    Array.from({ length: 45 }, (_, at) => `/ip4/${prefix}.${at}/tcp/1`)
   const best = [`/ip4/10.1.1.1/tcp/1/${RELAY}`, '/dns4/bücher.example/tcp/1']
-  const all = [...many('127.0.0'), ...many('10.0.0'), ...best].map((address) => `${address}/p2p/ann`)
+  const all = [...many('127.0.0'), ...many('10.0.0'), ...best].map(
+    (address) => `${address}/p2p/ann`
+  )
   await (await world.peer('ann', { addresses: () => all })).announce('chat')
   assert.deepEqual(await addressesOf(world), [...best, ...many('10.0.0').slice(0, 38)])
   assert.doesNotMatch(world.takePuts('ann')[0]!.value!.body, /ann/)
@@ -158,7 +168,9 @@ for (const aheadMs of [60 * MINUTE, -60 * MINUTE])
   test(`a clock that is off by ${aheadMs} ms is refused until the node has corrected it`, async () => {
     const world = new World()
     const correctedAt = world.now + 30 * SECOND
-    const ann = await world.peer('ann', { now: () => world.now + (world.now < correctedAt ? aheadMs : 0) })
+    const ann = await world.peer('ann', {
+      now: () => world.now + (world.now < correctedAt ? aheadMs : 0)
+    })
     // Readers go past this root. That must not lead the announcement to each bucket below.
     world.fill(ROOT)
     const refused = ann.announce('chat')

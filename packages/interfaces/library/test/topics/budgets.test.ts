@@ -29,7 +29,10 @@ async function announce({ client }: Member, name: string, topic = 'chat'): Promi
   await topics.announce(topic).finally(() => topics.abandon())
 }
 
-async function untilRefused(code: string, request: (count: number) => Promise<unknown>): Promise<void> {
+async function untilRefused(
+  code: string,
+  request: (count: number) => Promise<unknown>
+): Promise<void> {
   await assert.rejects(
     async () => {
       for (let count = 0; count < 1_000; count++) await request(count)
@@ -55,7 +58,8 @@ test('a node whose objects have used up its CPU keeps nobody out of its topic, n
   let key = ''
   // Each coordinator has its own accounts.
   for (let count = 0; key === ''; count++)
-    if ((await ann.client.inspect(`work ${count}`)).coordinator === coordinator) key = `work ${count}`
+    if ((await ann.client.inspect(`work ${count}`)).coordinator === coordinator)
+      key = `work ${count}`
   await ann.client.put(key, { code })
   await untilRefused('BUDGET_EXCEEDED', () => ann.client.put(key, { value: 1, update: true }))
   for (const [at, member] of [ben, ann, ann].entries()) await announce(member, `peer ${at}`)

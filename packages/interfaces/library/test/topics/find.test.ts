@@ -61,7 +61,8 @@ test('a quarter of the results are the latest announcements, so near peers that 
   await world.pass(MINUTE)
   await world.crowd('live', 7, at(30))
   const seeker = await world.peer('seeker', at(0))
-  const kinds = async (options = {}) => ids(await seeker.find('chat', options)).map((id) => id.slice(0, 4))
+  const kinds = async (options = {}) =>
+    ids(await seeker.find('chat', options)).map((id) => id.slice(0, 4))
   assert.deepEqual(await kinds(), [...Array(15).fill('dead'), ...Array(5).fill('live')])
   assert.deepEqual(await kinds({ limit: 1 }), ['dead'])
   for (const limit of [0, 1.5, Number.NaN])
@@ -71,7 +72,8 @@ test('a quarter of the results are the latest announcements, so near peers that 
 test('among peers of about the same age, a search returns the nearest', async () => {
   const world = new World()
   const seeker = await world.peer('seeker', at(0))
-  const kinds = async () => ids(await seeker.find('chat', { limit: 8 })).map((id) => id.slice(0, -1))
+  const kinds = async () =>
+    ids(await seeker.find('chat', { limit: 8 })).map((id) => id.slice(0, -1))
   await world.crowd('near', 9, at(5))
   await world.pass(29_999)
   await world.crowd('far', 2, at(150))
@@ -133,7 +135,10 @@ test('a reader believes only entries that are signed for the bucket, and within 
     { ...entry, body: `${CONTACT} ` },
     { ...entry, body: [CONTACT] },
     { ...entry, signature: 7 },
-    ...[entry.peer.toUpperCase(), `${entry.peer}0`, [entry.peer]].map((peer) => ({ ...entry, peer }))
+    ...[entry.peer.toUpperCase(), `${entry.peer}0`, [entry.peer]].map((peer) => ({
+      ...entry,
+      peer
+    }))
   ]
   world.buckets.get(ROOT)!.entries.push(other, ...([null, ...forged] as Entry[]))
   assert.deepEqual([await world.found(), reads(world)], [['long', 'old'], 9])
@@ -229,7 +234,11 @@ test('a search reads its own path first, and goes on until it has 100 peers that
     const world = new World()
     const [, child, grandchild] = await pathOf(ROOT, await keyOf('seeker'), place(0, 0, 0))
     for (let number = 0; number < count; number++)
-      await plant(world, `peer${number}`, { key: number % 2 ? ROOT : child!, time: world.now - ageMs, body })
+      await plant(world, `peer${number}`, {
+        key: number % 2 ? ROOT : child!,
+        time: world.now - ageMs,
+        body
+      })
     for (const key of [ROOT, child!]) spill(world, key)
     await (await world.peer('seeker', at(0))).find('chat', { limit })
     assert.deepEqual(
@@ -252,7 +261,8 @@ test('odd addresses are left out, and so is a peer that has no others, or a malf
   const bodies = [[odd, '/ip4/192.0.2.1/tcp/1'], [], [odd], 7].map((addresses) =>
     JSON.stringify({ addresses })
   )
-  for (const [name, body] of [...bodies, '{', 'null'].entries()) await plant(world, `peer${name}`, { body })
+  for (const [name, body] of [...bodies, '{', 'null'].entries())
+    await plant(world, `peer${name}`, { body })
   const peers = await (await world.peer('seeker')).find('chat')
   assert.deepEqual(
     peers.map(({ multiaddrs }) => String(multiaddrs)),

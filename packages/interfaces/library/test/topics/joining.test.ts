@@ -9,7 +9,9 @@ void ({ announce: async () => {}, withdraw: async () => {}, find: async () => []
 
 it('loads the code of swarms again after a failure, which does not fail the stop', async () => {
   let loads = 0
-  const topics = new JoiningTopics({} as TopicParts, () => Promise.reject(new Error(`load ${++loads}`)))
+  const topics = new JoiningTopics({} as TopicParts, () =>
+    Promise.reject(new Error(`load ${++loads}`))
+  )
   await assert.rejects(topics.join('photos'), /load 1/)
   const second = assert.rejects(topics.join('photos'), /load 2/)
   await topics.stop()

@@ -15,7 +15,9 @@ test('many topics become ready with few requests in flight, and then search less
   world.before = () => {
     mostInFlight = Math.max(mostInFlight, world.requests.length - answered++)
   }
-  const joins = Array.from({ length: TOPICS }, (_, at) => node.join(`document-${at}`, { accept: false }))
+  const joins = Array.from({ length: TOPICS }, (_, at) =>
+    node.join(`document-${at}`, { accept: false })
+  )
   const ready = Promise.all(joins.map(async (swarm) => (await swarm).ready()))
   assert.equal((await world.outcome(ready))[0], 'done')
   assert.equal(mostInFlight, 32)

@@ -9,7 +9,8 @@ async function start(count = 0) {
   const ann = await world.peer('ann')
   const topics = Array.from({ length: count }, (_, at) => `file ${at}`)
   const announceAll = () => Promise.all(topics.map((topic) => ann.announce(topic)))
-  const announced = () => [...world.buckets.values()].filter(({ entries }) => entries[0]?.body).length
+  const announced = () =>
+    [...world.buckets.values()].filter(({ entries }) => entries[0]?.body).length
   return { world, ann, announceAll, announced }
 }
 
@@ -113,10 +114,14 @@ test('a stop withdraws what may have been stored, until that has expired', async
 test('a stop refuses the announcements that wait, and withdraws those in flight', async () => {
   const { world, ann, announced } = await start()
   world.latencyMs = SECOND
-  const calls = Promise.allSettled(Array.from({ length: 40 }, (_, at) => ann.announce(`file ${at}`)))
+  const calls = Promise.allSettled(
+    Array.from({ length: 40 }, (_, at) => ann.announce(`file ${at}`))
+  )
   await world.pass(1)
   assert.deepEqual(await world.outcome(ann.stop()), ['done', 2 * SECOND - 1])
-  const codes = (await calls).flatMap((call) => (call.status === 'rejected' ? call.reason.code : []))
+  const codes = (await calls).flatMap((call) =>
+    call.status === 'rejected' ? call.reason.code : []
+  )
   assert.deepEqual([codes, world.buckets.size, announced()], [Array(8).fill('STOPPING'), 32, 0])
   for (const call of [ann.announce('chat'), ann.withdraw('chat')])
     await assert.rejects(call, { code: 'STOPPING' })
@@ -144,14 +149,21 @@ test('a stop waits for a withdrawal that was called before it', async () => {
 for (const [what, before, expectedMs, cause] of [
   ['fails', () => fail('NO_REPLICA'), 250, 'failed with NO_REPLICA'],
   ['is busy', () => fail('BUSY'), 5 * SECOND, 'this node has stopped before the topic answered'],
-  ['is silent', () => new Promise(() => {}), 5 * SECOND, 'this node has stopped before the topic answered']
+  [
+    'is silent',
+    () => new Promise(() => {}),
+    5 * SECOND,
+    'this node has stopped before the topic answered'
+  ]
 ] as const)
   test(`if the network ${what}, a stop gives up after ${expectedMs} ms, and says so`, async () => {
     const { world, ann, announceAll } = await start(2)
     await announceAll()
     world.before = before
     assert.deepEqual(await world.outcome(ann.stop()), ['done', expectedMs])
-    assert.deepEqual(world.warnings, [`2 of this node's announcements could not be withdrawn: ${cause}`])
+    assert.deepEqual(world.warnings, [
+      `2 of this node's announcements could not be withdrawn: ${cause}`
+    ])
     world.takePuts('ann')
     await world.pass(6 * MINUTE)
     assert.deepEqual(world.takePuts('ann'), [])
@@ -185,6 +197,12 @@ test('a signal ends an announcement at once, and nothing is renewed or retried',
     assert.deepEqual(await world.outcome(calls[at]!), ['AbortError', 0])
   }
   await world.pass(6 * MINUTE)
-  assert.equal(world.takePuts('ann').filter(({ key }) => key === [...world.buckets.keys()][1]).length, 1)
-  assert.deepEqual(await world.outcome(ann.announce('chat', { signal: first.signal })), ['AbortError', 0])
+  assert.equal(
+    world.takePuts('ann').filter(({ key }) => key === [...world.buckets.keys()][1]).length,
+    1
+  )
+  assert.deepEqual(await world.outcome(ann.announce('chat', { signal: first.signal })), [
+    'AbortError',
+    0
+  ])
 })

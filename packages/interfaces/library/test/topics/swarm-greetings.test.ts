@@ -2,7 +2,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng } from '@halley/model'
-import { type Greeting, readGreeting, Secret, sendGreeting } from '../../src/topics/swarm/greeting.ts'
+import {
+  type Greeting,
+  readGreeting,
+  Secret,
+  sendGreeting
+} from '../../src/topics/swarm/greeting.ts'
 import { FRAME, Wire } from '../../src/topics/swarm/wire.ts'
 import { greetingOf, SECRET, SwarmWorld, stateOf } from './swarm-world.ts'
 import { fail, MINUTE, SECOND } from './world.ts'
@@ -65,7 +70,8 @@ test('a channel without a greeting is given up: at once if it sends something el
     [FRAME.greeting, 'null'],
     [FRAME.greeting, valid.padEnd(1_021)]
   ] as const
-  for (const [type, text] of frames) new Wire(world.open('eve', 'ben'), 1).send(type, Buffer.from(text))
+  for (const [type, text] of frames)
+    new Wire(world.open('eve', 'ben'), 1).send(type, Buffer.from(text))
   world.open('eve', 'ben')
   const waiting = () => world.openEnds.filter(({ owner }) => owner === 'ben').length
   await world.pass(19 * SECOND)
@@ -285,7 +291,8 @@ test('a node with other sockets searches at once after a cut, but not after a go
     const { far } = await world.pair()
     await world.join('eve', { dial: false })
     await world.pass(2 * MINUTE)
-    const searches = () => world.requests.filter(({ op, peer }) => op === 'get' && peer === 'ann').length
+    const searches = () =>
+      world.requests.filter(({ op, peer }) => op === 'get' && peer === 'ann').length
     world.requests.length = 0
     await world.pass(MINUTE, () => searches() > 0)
     if (isCut) world.ends[1]!.abort()

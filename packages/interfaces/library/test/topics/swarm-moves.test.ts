@@ -82,7 +82,10 @@ test('a peer resumes only its own sockets, and cannot skip bytes', async () => {
   await world.greet('ann', 'ben')
   const resumption = { moves: 1, resumes: true }
   assert.equal((await world.greet('eve', 'ben', resumption)).answer?.refusal, 'gone')
-  assert.equal((await world.greet('ann', 'ben', { ...resumption, session: 2 })).answer?.refusal, 'gone')
+  assert.equal(
+    (await world.greet('ann', 'ben', { ...resumption, session: 2 })).answer?.refusal,
+    'gone'
+  )
   const { wire, answer } = await world.greet('ann', 'ben', resumption)
   assert.equal(answer?.refusal, undefined)
   wire.send(FRAME.resumed, Buffer.of(0, 0, 0, 0, 0, 1))
@@ -140,7 +143,10 @@ test('a further socket is refused with its cause', async () => {
   isBanned = true
   assert.match(await open(ann, 'ben'), /^ECONNREFUSED: .*refuses it/)
   isBanned = false
-  const all = await Promise.all([world.pass(SECOND), ...Array.from({ length: 512 }, () => ann.open('ben'))])
+  const all = await Promise.all([
+    world.pass(SECOND),
+    ...Array.from({ length: 512 }, () => ann.open('ben'))
+  ])
   assert.match(await open(ann, 'ben'), /^ECONNREFUSED: .*512/)
   all[1]!.destroy()
   await world.pass(100)
@@ -182,7 +188,9 @@ test('a silent socket dials every second and searches soon, until its node leave
 test('the end that has accepted a silent socket dials too, if it knows where, but moves nothing', async () => {
   const world = new SwarmWorld()
   await world.join('ann', { dial: false })
-  const ben = await world.join('ben', { refuse: () => world.dials.length === 0 && world.ends.length === 0 })
+  const ben = await world.join('ben', {
+    refuse: () => world.dials.length === 0 && world.ends.length === 0
+  })
   await world.outcome(ben.ready())
   await world.greet('ann', 'ben', { version: 2 })
   const dials = world.dials.length

@@ -62,7 +62,10 @@ test('a node with enough sockets dials only a nearer successor, unless that is n
 
 test('slow dials make room for others, up to 32, and a late one is not greeted', () => {
   const { peers, dials, open } = start('pabcde')
-  assert.deepEqual([dials(0), peers.nextDialAt(0), dials(999), dials(SECOND)], ['ped', SECOND, '', 'acb'])
+  assert.deepEqual(
+    [dials(0), peers.nextDialAt(0), dials(999), dials(SECOND)],
+    ['ped', SECOND, '', 'acb']
+  )
   assert.equal(peers.nextDialAt(2 * SECOND), Number.POSITIVE_INFINITY)
   open('ab')
   assert.deepEqual(
@@ -128,7 +131,10 @@ test('a dial that has been greeted holds a place', () => {
 test('of two dials that cross, that of the smaller id wins, and a node that only dials admits nobody', () => {
   const { peers, dials } = start('az')
   const admitted = () => [...'az'].map((id) => peers.admits(id, true))
-  assert.deepEqual([peers.isTrying, dials(0), peers.isTrying, admitted()], [false, 'za', true, [true, true]])
+  assert.deepEqual(
+    [peers.isTrying, dials(0), peers.isTrying, admitted()],
+    [false, 'za', true, [true, true]]
+  )
   for (const id of 'az') peers.startGreeting(id)
   assert.deepEqual(admitted(), [true, false])
   for (const id of 'az') peers.ended(id, 0, false)

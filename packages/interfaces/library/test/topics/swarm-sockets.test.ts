@@ -24,7 +24,10 @@ test('finish waits until the peer has all bytes, and a cut before that is an err
     assert.equal(near.writableFinished, false)
     if (isCut) world.ends[1]!.abort()
     await world.pass(15)
-    assert.deepEqual([near.writableFinished, stateOf(near)], [!isCut, `ended, ${isCut ? LOST : 'closed'}`])
+    assert.deepEqual(
+      [near.writableFinished, stateOf(near)],
+      [!isCut, `ended, ${isCut ? LOST : 'closed'}`]
+    )
   }
 })
 
@@ -113,10 +116,15 @@ test('a dialler whose peer closes each socket backs off further than after a cut
   for (const isCut of [false, true]) {
     const world = new SwarmWorld()
     const { ben, far } = await world.pair()
-    ben.on('peer', (socket) => world.timer(50, () => (isCut ? world.ends.at(-1)!.abort() : socket.destroy())))
+    ben.on('peer', (socket) =>
+      world.timer(50, () => (isCut ? world.ends.at(-1)!.abort() : socket.destroy()))
+    )
     far.destroy()
     await world.pass(2 * MINUTE)
-    assert.ok(isCut ? world.dials.length > 24 : world.dials.length < 14, `${world.dials.length} dials`)
+    assert.ok(
+      isCut ? world.dials.length > 24 : world.dials.length < 14,
+      `${world.dials.length} dials`
+    )
   }
 })
 
@@ -247,7 +255,8 @@ test('whenever a move, a leave, a destroy or a cut happens, a reader gets a pref
       if (act < 3) world.becomeDirect()
       else if (act < 5 && mayWrite) side.hasEnded = side.socket.end().writableEnded
       else if (act === 5 && !side.hasLeft) {
-        if (!sides.some(({ hasLeft }) => hasLeft) && side.socket.errored === null) side.owed = side.written
+        if (!sides.some(({ hasLeft }) => hasLeft) && side.socket.errored === null)
+          side.owed = side.written
         isRough ||= sides.some(({ hasLeft }) => hasLeft)
         side.hasLeft = true
         void side.swarm.leave()
@@ -270,9 +279,15 @@ test('whenever a move, a leave, a destroy or a cut happens, a reader gets a pref
       ['done', true, 0, 0],
       `seed ${seed}`
     )
-    for (const [writer, reader] of [sides, sides.toReversed()] as [(typeof sides)[0], (typeof sides)[0]][]) {
+    for (const [writer, reader] of [sides, sides.toReversed()] as [
+      (typeof sides)[0],
+      (typeof sides)[0]
+    ][]) {
       const bytes = reader.bytes()
-      assert.ok(reader.socket.closed && bytes.equals(FILE.subarray(0, bytes.length)), `seed ${seed}`)
+      assert.ok(
+        reader.socket.closed && bytes.equals(FILE.subarray(0, bytes.length)),
+        `seed ${seed}`
+      )
       if (reader.socket.readableEnded)
         assert.ok(writer.hasEnded && bytes.length === writer.written, `seed ${seed}`)
       if (!isRough) assert.ok(bytes.length >= writer.owed, `seed ${seed}`)
@@ -337,7 +352,10 @@ test('small writes of one turn share their frames', async () => {
 
 test('the pause before a redial does not grow while each socket has a question and an answer', async () => {
   const world = new SwarmWorld()
-  const [ann, ben] = [await world.join('ann', { accept: false }), await world.join('ben', { dial: false })]
+  const [ann, ben] = [
+    await world.join('ann', { accept: false }),
+    await world.join('ben', { dial: false })
+  ]
   ann.on('peer', (socket) => socket.end('question').resume())
   ben.on('peer', (socket) => socket.pipe(socket))
   await world.pass(20 * SECOND)

@@ -31,7 +31,11 @@ for (const hasNetwork of [false, true])
     const ben = await world.join('ben', { dial: false })
     await world.outcome(ben.ready())
     world.before = () => fail('REFUSED')
-    const ann = await world.join('ann', {}, { lan: lanOf(world, 'ben'), hasNetwork: () => hasNetwork })
+    const ann = await world.join(
+      'ann',
+      {},
+      { lan: lanOf(world, 'ben'), hasNetwork: () => hasNetwork }
+    )
     assert.equal((await world.outcome(ann.ready()))[0], 'done')
     assert.deepEqual([[...ann.peers.keys()], world.warnings.length > 0], [['ben'], hasNetwork])
   })
@@ -133,7 +137,11 @@ test('a path from Mainline is preferred to a relay, and a socket that cannot be 
   add('ben')
   await world.pass(100)
   assert.deepEqual([ann.peers.size, world.dials], [1, []])
-  const eve = await world.join('eve', {}, { meet: async () => fail('NO_UDP'), hasNetwork: () => false })
+  const eve = await world.join(
+    'eve',
+    {},
+    { meet: async () => fail('NO_UDP'), hasNetwork: () => false }
+  )
   assert.deepEqual(
     [(await world.outcome(eve.ready()))[0], world.warnings],
     ['NO_UDP', ['failed with NO_UDP']]

@@ -85,7 +85,10 @@ export class SwarmWorld extends World {
   }
 
   async pair() {
-    const [ann, ben] = [await this.join('ann', { accept: false }), await this.join('ben', { dial: false })]
+    const [ann, ben] = [
+      await this.join('ann', { accept: false }),
+      await this.join('ben', { dial: false })
+    ]
     await this.pass(5_000, () => ann.sockets.length > 0)
     return { ann, ben, near: ann.sockets[0]!, far: ben.sockets[0]! }
   }
@@ -103,7 +106,8 @@ export class SwarmWorld extends World {
     const readers = new Map<string, (bytes?: Uint8Array) => void>()
     const end = (owner: string, peer: string): End => {
       const transmit = (bytes?: Uint8Array): void => {
-        if (!one.isClosed && !one.isSilent) void this.sleep(ms).then(() => readers.get(peer)?.(bytes))
+        if (!one.isClosed && !one.isSilent)
+          void this.sleep(ms).then(() => readers.get(peer)?.(bytes))
         one.sentBytes += bytes?.length ?? 0
         one.isClosed ||= bytes === undefined
       }
@@ -117,7 +121,8 @@ export class SwarmWorld extends World {
           isClosed: false,
           isSilent: false
         },
-        read: (onBytes, onEnd) => void readers.set(owner, (bytes) => (bytes ? onBytes(bytes) : onEnd())),
+        read: (onBytes, onEnd) =>
+          void readers.set(owner, (bytes) => (bytes ? onBytes(bytes) : onEnd())),
         send: (bytes) => transmit(Buffer.from(bytes)),
         drained: async () => {},
         close: () => transmit(),
@@ -148,7 +153,13 @@ export class SwarmWorld extends World {
 }
 
 export function greetingOf(role: Role, from: string, to: string): Greeting {
-  return { topic: SECRET.topic, proof: SECRET.prove(role, from, to), isOnRing: false, session: 1, count: 1 }
+  return {
+    topic: SECRET.topic,
+    proof: SECRET.prove(role, from, to),
+    isOnRing: false,
+    session: 1,
+    count: 1
+  }
 }
 
 /** Reads a socket until it closes. */

@@ -25,7 +25,8 @@ export interface Request {
   readonly pin?: string
 }
 
-export const keyOf = (name: string) => generateKeyPairFromSeed('Ed25519', Buffer.from(sha256(name), 'hex'))
+export const keyOf = (name: string) =>
+  generateKeyPairFromSeed('Ed25519', Buffer.from(sha256(name), 'hex'))
 
 export const place = (...vector: number[]): Coordinate => ({ vector, height: 0, error: 0.1 })
 
@@ -105,7 +106,10 @@ export class World {
       body: '',
       signature: ''
     })
-    this.buckets.set(key, { entries: Array.from({ length: 32 }, (_, at) => entry(at)), spillsUntil: 0 })
+    this.buckets.set(key, {
+      entries: Array.from({ length: 32 }, (_, at) => entry(at)),
+      spillsUntil: 0
+    })
   }
 
   async found(topic = 'chat'): Promise<string[]> {
@@ -115,7 +119,9 @@ export class World {
 
   /** The puts of a peer since the last call. */
   takePuts(peer: string): Request[] {
-    return this.requests.splice(0).filter((request) => request.op === 'put' && request.peer === peer)
+    return this.requests
+      .splice(0)
+      .filter((request) => request.op === 'put' && request.peer === peer)
   }
 
   async #ask(request: Request): Promise<object> {
@@ -123,7 +129,8 @@ export class World {
     if (this.latencyMs > 0) await this.sleep(this.latencyMs)
     await this.before(request)
     const state = this.buckets.get(request.key)
-    const result = request.op === 'put' ? this.#put(request) : { found: state !== undefined, value: state }
+    const result =
+      request.op === 'put' ? this.#put(request) : { found: state !== undefined, value: state }
     await this.after(request)
     return result
   }

@@ -21,7 +21,8 @@ export default {
       this.known[node] = null
     }
     const isEnrolling = now > this.began && now - this.began < ENROL_MS
-    for (const node of present) if (!(node in this.known)) this.known[node] = isEnrolling ? now : null
+    for (const node of present)
+      if (!(node in this.known)) this.known[node] = isEnrolling ? now : null
   },
   onGet() {
     return this.rows

@@ -15,11 +15,19 @@ import { gallery, head, table } from '../results/report.ts'
 import { type Rows, readResultRows } from '../results/runs.ts'
 import { type Study, tableOf, type Variant } from '../results/summary.ts'
 import { warningsOf } from '../results/warnings.ts'
-import { lifetimesPart, memoryPart, type Part, type Sample, throughputPart, trackerPart } from './figures.ts'
+import {
+  lifetimesPart,
+  memoryPart,
+  type Part,
+  type Sample,
+  throughputPart,
+  trackerPart
+} from './figures.ts'
 
 export type CometProgress = (part: string, share: number) => void
 
-export interface CometOptions extends Pick<RunOptions, 'folder' | 'replace' | 'threads' | 'signal'> {
+export interface CometOptions
+  extends Pick<RunOptions, 'folder' | 'replace' | 'threads' | 'signal'> {
   /** Everything is scaled down. */
   readonly quick: boolean
   /** A file of measured round trips for the tracker. */
@@ -49,7 +57,9 @@ export async function evaluateComet(options: CometOptions) {
   const { folder, quick, latencies, signal, progress } = options
   const present = await readdir(folder).catch((): string[] => [])
   if (present.length > 0 && !present.includes('tracker'))
-    throw new LabError('RESULTS_TAKEN', `${folder} has other files; name a new folder with --out`, { folder })
+    throw new LabError('RESULTS_TAKEN', `${folder} has other files; name a new folder with --out`, {
+      folder
+    })
   const matrix =
     latencies === undefined
       ? {}
@@ -88,7 +98,8 @@ export async function evaluateComet(options: CometOptions) {
   const warnings = Object.entries(studies).flatMap(([name, study]) =>
     warningsOf(study).flatMap(({ kind, text }) => (kind === 'run' ? `${name}: ${text}` : []))
   )
-  if (quick) warnings.unshift('This is a quick trial. It is too small to be compared with the paper.')
+  if (quick)
+    warnings.unshift('This is a quick trial. It is too small to be compared with the paper.')
   return write(folder, parts, warnings)
 }
 
@@ -118,7 +129,10 @@ async function columnOf(folder: string, rows: Rows, column: 'seen' | 'named') {
 
 async function write(folder: string, parts: readonly Part[], warnings: readonly string[]) {
   const title = 'Comet’s evaluation, repeated'
-  const [figures, results] = [parts.map(({ figure }) => figure), parts.flatMap(({ compared }) => compared)]
+  const [figures, results] = [
+    parts.map(({ figure }) => figure),
+    parts.flatMap(({ compared }) => compared)
+  ]
   const short = (value: number) => value.toLocaleString('en-US', { maximumSignificantDigits: 3 })
   const names = ['', 'paper', 'Halley', 'the paper’s number is']
   const rows = results.map(({ what, paper, low, high, source }) => [

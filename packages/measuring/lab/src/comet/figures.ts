@@ -31,7 +31,11 @@ export interface Sample {
 type Quoted = Pick<Compared, 'paper' | 'basis' | 'source'>
 
 function quote(paper: number, basis: Basis, detail?: string): Quoted {
-  return { paper, basis, source: detail === undefined ? BASES[basis] : `${BASES[basis]}: ${detail}` }
+  return {
+    paper,
+    basis,
+    source: detail === undefined ? BASES[basis] : `${BASES[basis]}: ${detail}`
+  }
 }
 
 /** The loop whose rate is compared. */
@@ -112,7 +116,11 @@ export function throughputPart(all: readonly Throughput[], latencies: readonly L
         empty.map((one, round) => 100 * (1 - one / plain[round]!))
       ),
       ...latencies.map(({ turns, p90Ms }) =>
-        compare(`p90 latency, one get per thread, ${loopOf(turns)} (ms)`, PAPER.p90Ms.get(turns)!, p90Ms)
+        compare(
+          `p90 latency, one get per thread, ${loopOf(turns)} (ms)`,
+          PAPER.p90Ms.get(turns)!,
+          p90Ms
+        )
       )
     ]
   }
@@ -159,7 +167,9 @@ export function memoryPart(all: readonly Memory[]): Part {
   }
 }
 
-export function lifetimesPart(samples: Readonly<Record<'inside' | 'outside', readonly Sample[]>>): Part {
+export function lifetimesPart(
+  samples: Readonly<Record<'inside' | 'outside', readonly Sample[]>>
+): Part {
   const sides = ['inside', 'outside'] as const
   const median = ({ values }: Sample) => quantile(values, 0.5) / HOUR
   const series = sides.flatMap((side) => {
@@ -183,7 +193,11 @@ export function lifetimesPart(samples: Readonly<Record<'inside' | 'outside', rea
       series
     },
     compared: sides.map((side) =>
-      compare(`median lifetime from ${side} (h)`, PAPER.medianHours[side], samples[side].map(median))
+      compare(
+        `median lifetime from ${side} (h)`,
+        PAPER.medianHours[side],
+        samples[side].map(median)
+      )
     )
   }
 }
@@ -199,11 +213,14 @@ export function trackerPart(samples: readonly Sample[]): Part {
       ({ name, values }, at): Series => ({
         name: name.replace(/ \S+=/, ', '),
         points: cdfOf(values).filter(({ y }) => y <= 99),
-        expected: at === 0 ? paper.map(([percentile, ms]) => published(ms.paper, Number(percentile))) : []
+        expected:
+          at === 0 ? paper.map(([percentile, ms]) => published(ms.paper, Number(percentile))) : []
       })
     )
   )
-  const [near = [], random = []] = trackers.map(({ own }) => own.map(({ values }) => quantile(values, 0.5)))
+  const [near = [], random = []] = trackers.map(({ own }) =>
+    own.map(({ values }) => quantile(values, 0.5))
+  )
   const saved = near.map((ms, model) => 100 * (1 - ms / random[model]!))
   return {
     figure: {

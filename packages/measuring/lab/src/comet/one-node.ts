@@ -57,7 +57,10 @@ function startNode(): Promise<HalleyNode> {
 }
 
 /** @param roundMs the CPU time of a round */
-export async function measureThroughput(roundMs: number, signal: AbortSignal): Promise<Throughput[]> {
+export async function measureThroughput(
+  roundMs: number,
+  signal: AbortSignal
+): Promise<Throughput[]> {
   const node = await startNode()
   try {
     const results = []

@@ -29,9 +29,9 @@ export const NOT_DIALLED: readonly string[] = ['OUT_OF_RANGE', 'NO_ROUTE', 'UNSU
  * An address counts for the last id that has answered there, so a node that restarts between two visits counts once. An id does not count
  * if it has changed during the visit: a server that invents an id for each answer would add a short session to every crawl.
  */
-export function sightingsIn<Seen extends Pick<Visit, 'address' | 'id' | 'outcome' | 'isBeyondLimit'>>(
-  visits: readonly Seen[]
-): (Seen & { readonly id: string })[] {
+export function sightingsIn<
+  Seen extends Pick<Visit, 'address' | 'id' | 'outcome' | 'isBeyondLimit'>
+>(visits: readonly Seen[]): (Seen & { readonly id: string })[] {
   const answers = visits.filter((visit): visit is Seen & { id: string } => visit.id !== undefined)
   const lastIdAt = new Map(answers.map(({ address, id }) => [address, id]))
   return answers.filter(
@@ -43,25 +43,36 @@ export function sightingsIn<Seen extends Pick<Visit, 'address' | 'id' | 'outcome
 export function takeCensus({ nodes, visits }: Observations): Census {
   const byAddress = Map.groupBy(visits, ({ address }) => address)
   const byId = Map.groupBy(sightingsIn(visits), ({ id }) => id)
-  const judge = ({ id, addresses }: FoundNode): Pick<CountedNode, 'state' | 'outcome' | 'answer'> => {
+  const judge = ({
+    id,
+    addresses
+  }: FoundNode): Pick<CountedNode, 'state' | 'outcome' | 'answer'> => {
     const answer = byId.get(id)?.reduce((best, one) => (worthOf(one) > worthOf(best) ? one : best))
     if (answer !== undefined) return { state: 'up', outcome: answer.outcome, answer }
     const outcomes = addresses.flatMap<Visit['outcome']>((address) => {
       const there = byAddress.get(address)
-      return there?.some((one) => one.id) ? 'OTHER_ID' : (there?.map(({ outcome }) => outcome) ?? 'STOPPED')
+      return there?.some((one) => one.id)
+        ? 'OTHER_ID'
+        : (there?.map(({ outcome }) => outcome) ?? 'STOPPED')
     })
     return judgeUnanswered(outcomes)
   }
   return new Map(
     [...nodes].map(([id, node]) => [
       id,
-      { ...node, ...judge(node), visits: node.addresses.flatMap((address) => byAddress.get(address) ?? []) }
+      {
+        ...node,
+        ...judge(node),
+        visits: node.addresses.flatMap((address) => byAddress.get(address) ?? [])
+      }
     ])
   )
 }
 
 /** @param outcomes of the visits to the addresses of a node that has not answered */
-function judgeUnanswered(outcomes: readonly Visit['outcome'][]): Pick<CountedNode, 'state' | 'outcome'> {
+function judgeUnanswered(
+  outcomes: readonly Visit['outcome'][]
+): Pick<CountedNode, 'state' | 'outcome'> {
   // A single dialled address at which the node may be up leaves its state open.
   const doubt = outcomes.find((one) => !ABSENT.includes(one) && !NOT_DIALLED.includes(one))
   if (doubt !== undefined) return { state: 'unknown', outcome: doubt }
@@ -75,7 +86,11 @@ function worthOf({ outcome, neighbors }: Visit): number {
 }
 
 /** Reports a lookup for each node that the crawl has come to, and a node's row for each one that is up. */
-export function recordRows(census: Census, positionOf: Walker['positionOf'], recorder: Recorder): void {
+export function recordRows(
+  census: Census,
+  positionOf: Walker['positionOf'],
+  recorder: Recorder
+): void {
   for (const [number, node] of [...census.values()].entries()) {
     const { id, hops, addresses, state, outcome, answer, visits } = node
     if (isUnvisited(node)) continue
@@ -99,10 +114,19 @@ export function recordRows(census: Census, positionOf: Walker['positionOf'], rec
         ([other]) => stateOf(census, other) === wanted
       )
     const table =
-      outcome === 'READ' ? { ...count('unreachable'), unchecked: count('unknown').stale } : UNKNOWN_TABLE
+      outcome === 'READ'
+        ? { ...count('unreachable'), unchecked: count('unknown').stale }
+        : UNKNOWN_TABLE
     // Only the node itself knows its traffic.
     const traffic = { served: Number.NaN, sentBytes: Number.NaN, receivedBytes: Number.NaN }
-    recorder.node({ node: number, id, ...traffic, ...table, addresses, ...defined({ agent: answer.agent }) })
+    recorder.node({
+      node: number,
+      id,
+      ...traffic,
+      ...table,
+      addresses,
+      ...defined({ agent: answer.agent })
+    })
   }
 }
 
@@ -113,7 +137,8 @@ export function* gapsIn(census: Census): Generator<string> {
   if (visited.length < nodes.length)
     yield `the crawl was stopped after ${visited.length} of the ${nodes.length} nodes known by then`
   const unknown = visited.filter(({ state }) => state === 'unknown')
-  if (unknown.length > 0) yield `${unknown.length} of the nodes may be up or not: ${reasonsOf(unknown)}`
+  if (unknown.length > 0)
+    yield `${unknown.length} of the nodes may be up or not: ${reasonsOf(unknown)}`
   const unread = visited.filter(({ state, outcome }) => state === 'up' && outcome !== 'READ')
   if (unread.length > 0)
     yield `entries and stale leave out ${unread.length} of the routing tables, which could not be read in full: ${reasonsOf(unread)}`
@@ -137,25 +162,38 @@ export function whyFew(census: Census, walker: Walker): string | undefined {
   return reasons.filter(Boolean).join('; ') || undefined
 }
 
-function whyAlone(census: Census, walker: Pick<Walker, 'protocol' | 'offered'>): string | undefined {
+function whyAlone(
+  census: Census,
+  walker: Pick<Walker, 'protocol' | 'offered'>
+): string | undefined {
   const [only, second] = census.values().filter(({ state }) => state === 'up')
   if (only === undefined || second !== undefined) return undefined
   const spoken = walker.protocol?.()
   const others = walker.offered?.().filter((name) => name !== spoken) ?? []
-  const advice = others.length === 0 ? '' : `; it serves ${others.join(' and ')}, which --protocol selects`
+  const advice =
+    others.length === 0 ? '' : `; it serves ${others.join(' and ')}, which --protocol selects`
   return `only one node answered: ${describeTable(only, census, spoken)}${advice}`
 }
 
 /** If no node has given a full answer, the network may be larger than it seems. */
-function whySmall(census: Census, { withholding }: Pick<Walker, 'withholding'>): string | undefined {
-  const tables = [...census.values()].filter(({ outcome }) => outcome === 'READ' || outcome === 'NO_ENTRIES')
+function whySmall(
+  census: Census,
+  { withholding }: Pick<Walker, 'withholding'>
+): string | undefined {
+  const tables = [...census.values()].filter(
+    ({ outcome }) => outcome === 'READ' || outcome === 'NO_ENTRIES'
+  )
   if (withholding === undefined || tables.length === 0) return undefined
   const { fullAnswer, example } = withholding
   if (tables.some(({ answer }) => (answer?.neighbors?.length ?? 0) >= fullAnswer)) return undefined
   return `no node named as many as ${fullAnswer} others, so either the network is this small, or it has more nodes and entries than it shows: ${example}`
 }
 
-function describeTable({ outcome, answer }: CountedNode, census: Census, protocol = 'a DHT'): string {
+function describeTable(
+  { outcome, answer }: CountedNode,
+  census: Census,
+  protocol = 'a DHT'
+): string {
   if (outcome === 'NO_PROTOCOL') return `it does not serve ${protocol}, and may be only a client`
   if (outcome === 'NO_ENTRIES') return 'it names no other node'
   if (outcome !== 'READ') return `its routing table could not be read (${outcome})`

@@ -115,7 +115,9 @@ export class Crawl implements Observations {
       const lead = isFirst ? this.#leads[firstVisits] : this.#failed[secondVisits]
       if (lead === undefined && running.size === 0) break
       if (lead === undefined || steadyMs() < dueAt || !this.#hasRoom(running.size, pollEndsAt)) {
-        progress((firstVisits - running.size + secondVisits) / (this.#leads.length + this.#failed.length))
+        progress(
+          (firstVisits - running.size + secondVisits) / (this.#leads.length + this.#failed.length)
+        )
         pollEndsAt = steadyMs() + POLL_MS
         await setTimeout(POLL_MS)
         continue

@@ -2,7 +2,11 @@
 import { escaped } from '@halley/drawing'
 import type { Census, CountedNode } from './census.ts'
 
-type Attribute = readonly [name: string, type: string, of: (node: CountedNode) => string | number | undefined]
+type Attribute = readonly [
+  name: string,
+  type: string,
+  of: (node: CountedNode) => string | number | undefined
+]
 
 const ATTRIBUTES: readonly Attribute[] = [
   ['state', 'string', ({ state }) => state],
@@ -10,7 +14,11 @@ const ATTRIBUTES: readonly Attribute[] = [
   ['addresses', 'string', ({ addresses }) => addresses.join(' ')],
   ['agent', 'string', ({ answer }) => answer?.agent],
   ['ms', 'double', ({ answer }) => answer?.ms],
-  ['entries', 'int', ({ outcome, answer }) => (outcome === 'READ' ? answer?.neighbors?.length : undefined)]
+  [
+    'entries',
+    'int',
+    ({ outcome, answer }) => (outcome === 'READ' ? answer?.neighbors?.length : undefined)
+  ]
 ]
 
 /** The file in pieces, because that of a large network exceeds the longest string. */

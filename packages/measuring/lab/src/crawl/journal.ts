@@ -40,7 +40,12 @@ export class Journal<Line extends object> {
     writing(folder, () => mkdirSync(join(folder, LOCK), { recursive: true }))
     const release = await claimFolder(join(folder, LOCK)).catch((error) => {
       if (error.code !== 'FOLDER_IN_USE') throw error
-      throw new LabError('RESULTS_TAKEN', `another command is crawling into ${folder}`, { folder }, error)
+      throw new LabError(
+        'RESULTS_TAKEN',
+        `another command is crawling into ${folder}`,
+        { folder },
+        error
+      )
     })
     try {
       return writing(folder, () => new Journal(folder, name, release))
@@ -97,7 +102,12 @@ export function writing<T>(folder: string, write: () => T): T {
     return write()
   } catch (error) {
     if (!(error instanceof Error && 'syscall' in error)) throw error
-    throw new LabError('FILE_UNWRITABLE', `cannot write to ${folder}: ${error.message}`, { folder }, error)
+    throw new LabError(
+      'FILE_UNWRITABLE',
+      `cannot write to ${folder}: ${error.message}`,
+      { folder },
+      error
+    )
   }
 }
 

@@ -100,7 +100,12 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
     return best
   }
 
-  const ask = async (connection: Connection, name: string, key: Uint8Array, signal: AbortSignal) => {
+  const ask = async (
+    connection: Connection,
+    name: string,
+    key: Uint8Array,
+    signal: AbortSignal
+  ) => {
     const stream = await connection.newStream(name, { signal })
     try {
       const messages = lpStream(stream, { maxDataLength: ANSWER_BYTES })
@@ -128,7 +133,9 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
         return await work(AbortSignal.any([stop, timeout]))
       } catch (error) {
         const { name, code = name, message } = error as NodeJS.ErrnoException
-        const outcome = timeout.aborted ? 'TIMEOUT' : (OUTCOMES[code] ?? OUTCOMES[name] ?? otherwise)
+        const outcome = timeout.aborted
+          ? 'TIMEOUT'
+          : (OUTCOMES[code] ?? OUTCOMES[name] ?? otherwise)
         if (outcome === 'TIMEOUT') traffic.timeouts++
         return { outcome, detail: message }
       }
@@ -171,7 +178,8 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
       ms,
       agent: about?.agentVersion,
       nearest: async (position, bits) => {
-        if (chosen === undefined) return 'outcome' in identified ? identified : { outcome: 'NO_PROTOCOL' }
+        if (chosen === undefined)
+          return 'outcome' in identified ? identified : { outcome: 'NO_PROTOCOL' }
         const key = positionOf(keyOf(id)).equals(position) ? keyOf(id) : keyNear(position, bits)
         if (key === undefined) return { outcome: 'TABLE_TOO_LARGE' }
         const named = await query(chosen, key)
@@ -222,7 +230,8 @@ function scopeOf(address: Multiaddr): string {
  * 2^bits tries, which are kept for later calls.
  */
 function createKeyFinder(): (position: Uint8Array, bits: number) => Uint8Array | undefined {
-  const prefixOf = (position: Uint8Array) => Buffer.from(position).readUInt32BE() >>> (32 - TARGET_BITS)
+  const prefixOf = (position: Uint8Array) =>
+    Buffer.from(position).readUInt32BE() >>> (32 - TARGET_BITS)
   const keyFor = (number: number) => Buffer.from(String(number))
   const byPrefix = new Uint32Array(2 ** TARGET_BITS)
   let tries = 0
@@ -260,7 +269,9 @@ function contactsIn(message: Uint8Array): Contact[] {
     const id = multiaddr(Uint8Array.from([0xa5, 0x03, hash.length, ...hash]))
       .toString()
       .slice('/p2p/'.length)
-    const addresses = fields.flatMap(([inner, bytes]) => (inner === 2 ? readAddress(bytes, id) : []))
+    const addresses = fields.flatMap(([inner, bytes]) =>
+      inner === 2 ? readAddress(bytes, id) : []
+    )
     // Throws for an invalid id. That ends the visit to this node, not the crawl.
     peerIdFromString(id)
     return [{ id, addresses }]
@@ -289,7 +300,8 @@ function* fieldsOf(message: Uint8Array): Generator<readonly [field: number, byte
     let value = 0
     for (let factor = 1; ; factor *= 128) {
       const byte = message[at++]
-      if (byte === undefined || factor > 2 ** 42) throw new RangeError('a message of kad-dht is damaged')
+      if (byte === undefined || factor > 2 ** 42)
+        throw new RangeError('a message of kad-dht is damaged')
       value += (byte & 127) * factor
       if (byte < 128) return value
     }
@@ -299,7 +311,8 @@ function* fieldsOf(message: Uint8Array): Generator<readonly [field: number, byte
     const length = readNumber()
     // The low three bits are the wire type. With 0, the number just read was the field's value. With 2, that many bytes follow.
     if (tag % 8 === 0) continue
-    if (tag % 8 !== 2 || at + length > message.length) throw new RangeError('a message of kad-dht is damaged')
+    if (tag % 8 !== 2 || at + length > message.length)
+      throw new RangeError('a message of kad-dht is damaged')
     yield [Math.floor(tag / 8), message.subarray(at, at + length)]
     at += length
   }

@@ -67,30 +67,39 @@ export async function crawlNetwork(
   const replace = isInterrupted(folder)
   if (replace) await moveAside(folder).then(options.moved)
   if (existsSync(join(folder, MANIFEST)))
-    throw new LabError('RESULTS_TAKEN', `${folder} has earlier results; name another folder with --out`, {
-      folder
-    })
+    throw new LabError(
+      'RESULTS_TAKEN',
+      `${folder} has earlier results; name another folder with --out`,
+      {
+        folder
+      }
+    )
   // The start time makes each crawl a distinct run.
   const settings: About = { ...about, began: new Date(wallMs()).toISOString() }
-  return writeResults(settings, { folder, progress, replace }, walker.positionOf, async (recorder) => {
-    const journal = await Journal.open<Visit>(folder, VISITS)
-    try {
-      writeFileSync(join(folder, SETTINGS), textOf(settings))
-      const crawl = new Crawl(walker, { ...options, record: (visit) => journal.append(visit) })
-      await crawl.run(recorder.progress)
-      journal.sync()
-      const census = takeCensus(crawl)
-      const warning = crawl.isLimited
-        ? `the crawl ended at its limit of ${limit} nodes; the network has more`
-        : !stopEarly.aborted && whyFew(census, walker)
-      if (warning) recorder.warn?.(warning)
-      // The manifest and the report are written afterwards, so they name the protocol that was spoken.
-      settings.protocol = walker.protocol?.() ?? about.protocol
-      return { census, first: crawl.visits[0] }
-    } finally {
-      await journal.close()
+  return writeResults(
+    settings,
+    { folder, progress, replace },
+    walker.positionOf,
+    async (recorder) => {
+      const journal = await Journal.open<Visit>(folder, VISITS)
+      try {
+        writeFileSync(join(folder, SETTINGS), textOf(settings))
+        const crawl = new Crawl(walker, { ...options, record: (visit) => journal.append(visit) })
+        await crawl.run(recorder.progress)
+        journal.sync()
+        const census = takeCensus(crawl)
+        const warning = crawl.isLimited
+          ? `the crawl ended at its limit of ${limit} nodes; the network has more`
+          : !stopEarly.aborted && whyFew(census, walker)
+        if (warning) recorder.warn?.(warning)
+        // The manifest and the report are written afterwards, so they name the protocol that was spoken.
+        settings.protocol = walker.protocol?.() ?? about.protocol
+        return { census, first: crawl.visits[0] }
+      } finally {
+        await journal.close()
+      }
     }
-  })
+  )
 }
 
 /** Writes the results of a crawl that was killed, from its visits. @throws LabError RESULTS_INVALID, RESULTS_TAKEN */
@@ -116,7 +125,8 @@ export async function reportInterrupted(folder: string): Promise<Crawled> {
         recorder.warn?.(
           `the crawl of ${settings.began} was killed; these are the ${visits.length} visits that it had made`
         )
-        if (journal.damaged > 0) recorder.warn?.(`${journal.damaged} damaged lines of ${VISITS} are left out`)
+        if (journal.damaged > 0)
+          recorder.warn?.(`${journal.damaged} damaged lines of ${VISITS} are left out`)
         return { census: takeCensus(observationsOf(visits)), first: visits[0] }
       }
     )
@@ -163,7 +173,9 @@ function observationsOf(visits: readonly Visit[]): Observations {
     nodes.getOrInsertComputed(id, () => ({ id, hops, addresses: [] }))
   for (const { address, expected, id, isBeyondLimit, neighbors = [] } of visits) {
     const hops = nodes.get(expected ?? '')?.hops ?? 0
-    for (const one of [expected, isBeyondLimit ? undefined : id].filter((one) => one !== undefined)) {
+    for (const one of [expected, isBeyondLimit ? undefined : id].filter(
+      (one) => one !== undefined
+    )) {
       const { addresses } = find(one, hops)
       if (!addresses.includes(address)) addresses.push(address)
     }
@@ -201,8 +213,13 @@ async function writeResults(
     }
   )
   const { census, first } = seen
-  const { up = [], unreachable = [], unknown = [] } = Object.groupBy(census.values(), ({ state }) => state)
-  const count = (nodes: CountedNode[]) => Object.fromEntries(frequencies(nodes.map(({ outcome }) => outcome)))
+  const {
+    up = [],
+    unreachable = [],
+    unknown = []
+  } = Object.groupBy(census.values(), ({ state }) => state)
+  const count = (nodes: CountedNode[]) =>
+    Object.fromEntries(frequencies(nodes.map(({ outcome }) => outcome)))
   return {
     study,
     agents: agentsIn(census),

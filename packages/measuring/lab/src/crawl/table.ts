@@ -23,7 +23,8 @@ export async function readRoutingTable(
   // Each region is a prefix. The list grows while it is read.
   const regions = [{ position: own, bits: 8 * own.length }]
   for (const [queries, { position, bits }] of regions.entries()) {
-    if (queries === MAX_QUERIES || found.size > MAX_CONTACTS) return partial({ outcome: 'TABLE_TOO_LARGE' })
+    if (queries === MAX_QUERIES || found.size > MAX_CONTACTS)
+      return partial({ outcome: 'TABLE_TOO_LARGE' })
     const answer = await link.nearest(position, bits)
     const named = Map.groupBy(answer.contacts ?? [], ({ id }) => id)
     named.delete(link.id)

@@ -24,11 +24,13 @@ export function softwareSection(agents: Agents, note: string): string {
   const all = sum(agents.map(([, nodes]) => nodes))
   const rest = agents.slice(MAX_ROWS)
   const others = [`${rest.length} others`, sum(rest.map(([, nodes]) => nodes))] as const
-  const rows = [...agents.slice(0, MAX_ROWS), ...(rest.length > 0 ? [others] : [])].map(([agent, nodes]) => [
-    marked('span', plainAgent(agent), 'long'),
-    String(nodes),
-    shown('success', nodes / all)
-  ])
+  const rows = [...agents.slice(0, MAX_ROWS), ...(rest.length > 0 ? [others] : [])].map(
+    ([agent, nodes]) => [
+      marked('span', plainAgent(agent), 'long'),
+      String(nodes),
+      shown('success', nodes / all)
+    ]
+  )
   return section('Software', all === 0 ? '' : table(['agent', 'nodes', 'share'], rows), note)
 }
 

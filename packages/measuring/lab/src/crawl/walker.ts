@@ -72,5 +72,10 @@ export interface Walker extends AsyncDisposable {
   /** Whether the process can open more sockets, if each visit needs its own. */
   hasSpareSockets?(): boolean
   /** @param isBrief gives up sooner if nobody answers, because an earlier visit has waited in full */
-  open(address: string, traffic: Traffic, signal: AbortSignal, isBrief?: boolean): Promise<Link | Failure>
+  open(
+    address: string,
+    traffic: Traffic,
+    signal: AbortSignal,
+    isBrief?: boolean
+  ): Promise<Link | Failure>
 }

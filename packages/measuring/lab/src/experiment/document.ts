@@ -53,19 +53,31 @@ export class ExperimentDocument {
   /** Returns the entries at the top level. @param sections the names that the error suggests if the file is not a mapping */
   parse(text: string, sections: readonly string[]): Entry[] | undefined {
     if (text.length > MAX_CHARACTERS) return this.addFault(0, TOO_LONG)
-    if (/[\0\uFFFD]/.test(text)) return this.addFault(0, 'the file is not text in UTF-8: save it as UTF-8')
+    if (/[\0\uFFFD]/.test(text))
+      return this.addFault(0, 'the file is not text in UTF-8: save it as UTF-8')
     const tab = text.split('\n').findIndex((line) => /^ *\t[ \t]*[^\s#]/.test(line))
-    if (tab >= 0) return this.addFault(tab + 1, 'the line begins with a tab: YAML allows only blanks there')
+    if (tab >= 0)
+      return this.addFault(tab + 1, 'the line begins with a tab: YAML allows only blanks there')
     if (Iterator.from(new Lexer().lex(text)).drop(MAX_TOKENS).next().done !== true)
       return this.addFault(0, TOO_MANY)
-    const parsed = parseDocument(text, { lineCounter: this.#lines, uniqueKeys: false, prettyErrors: false })
+    const parsed = parseDocument(text, {
+      lineCounter: this.#lines,
+      uniqueKeys: false,
+      prettyErrors: false
+    })
     const [error] = parsed.errors
     if (error === undefined) {
-      if (this.#findTargets(parsed.contents, new Map()) > MAX_TOKENS) return this.addFault(0, TOO_MANY)
+      if (this.#findTargets(parsed.contents, new Map()) > MAX_TOKENS)
+        return this.addFault(0, TOO_MANY)
       return this.entries(parsed.contents, 'the file', sections)
     }
-    const hint = /indent|nested/i.test(error.message) ? ' (are the lines of a group indented alike?)' : ''
-    return this.addFault(this.#lines.linePos(error.pos[0]).line, `this is not YAML: ${error.message}${hint}`)
+    const hint = /indent|nested/i.test(error.message)
+      ? ' (are the lines of a group indented alike?)'
+      : ''
+    return this.addFault(
+      this.#lines.linePos(error.pos[0]).line,
+      `this is not YAML: ${error.message}${hint}`
+    )
   }
 
   addFault(line: number, text: string): undefined {
@@ -103,7 +115,8 @@ export class ExperimentDocument {
         .join('.')
       const at = this.lineOf(key)
       const first = entries.get(name)
-      if (first !== undefined) this.addFault(at, `'${written}' is repeated, after line ${first.line}`)
+      if (first !== undefined)
+        this.addFault(at, `'${written}' is repeated, after line ${first.line}`)
       else entries.set(name, { name, written, line: at, value: this.#resolved(value) })
     }
     return [...entries.values()]
@@ -129,14 +142,17 @@ export class ExperimentDocument {
 
   /** The texts in a list. Undefined if the value is no list. */
   texts({ value }: Entry): string[] | undefined {
-    return isSeq(value) ? value.items.map((item) => scalarText(this.#resolved(item)) ?? '') : undefined
+    return isSeq(value)
+      ? value.items.map((item) => scalarText(this.#resolved(item)) ?? '')
+      : undefined
   }
 
   /** The text of an entry that must not be empty. */
   text(entry: Entry | undefined): string | undefined {
     if (entry === undefined) return undefined
     const text = scalarText(entry.value)?.trim()
-    if (text === undefined || text === '') return this.addFault(entry.line, `${entry.name} needs a text`)
+    if (text === undefined || text === '')
+      return this.addFault(entry.line, `${entry.name} needs a text`)
     return text
   }
 
@@ -145,7 +161,8 @@ export class ExperimentDocument {
    * @returns how many nodes there are, with an alias counted as what it stands for
    */
   #findTargets(node: unknown, anchors: Map<string, { node: Node; size: number }>): number {
-    if (isPair(node)) return this.#findTargets(node.key, anchors) + this.#findTargets(node.value, anchors)
+    if (isPair(node))
+      return this.#findTargets(node.key, anchors) + this.#findTargets(node.value, anchors)
     if (isAlias(node)) {
       const target = anchors.get(node.source)
       this.#targets.set(node, target?.node)
@@ -154,7 +171,8 @@ export class ExperimentDocument {
     if (!isNode(node)) return 0
     const own = { node, size: 1 }
     if (node.anchor !== undefined) anchors.set(node.anchor, own)
-    if (isCollection(node)) for (const item of node.items) own.size += this.#findTargets(item, anchors)
+    if (isCollection(node))
+      for (const item of node.items) own.size += this.#findTargets(item, anchors)
     return own.size
   }
 

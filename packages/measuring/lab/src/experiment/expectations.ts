@@ -73,7 +73,9 @@ export function readExpectations(
   const items = isMap(entry.value)
     ? document.below(entry, ['a metric']).map((one) => [one])
     : document.items(entry, 'a list of expectations').map((item) => entriesOf(item, document))
-  return items.flatMap((entries) => (entries && readExpectation(entries, scope, reader, hasSource)) ?? [])
+  return items.flatMap(
+    (entries) => (entries && readExpectation(entries, scope, reader, hasSource)) ?? []
+  )
 }
 
 /** The entries of one expectation. `success above 95 %` is another way to write `success: above 95 %`. */
@@ -109,7 +111,9 @@ function readExpectation(
   const written = (entry: Entry): string =>
     document.texts(entry)?.join(' and ') ?? scalarText(entry.value) ?? ''
   const bounds = entries.filter(({ name }) => BOUNDS.includes(name))
-  const text = [written(metricEntry), ...bounds.map((one) => `${one.name} ${written(one)}`)].join(' ').trim()
+  const text = [written(metricEntry), ...bounds.map((one) => `${one.name} ${written(one)}`)]
+    .join(' ')
+    .trim()
   const range = boundsOf(text)
   if ('wrong' in range)
     return document.addFault(
@@ -120,11 +124,21 @@ function readExpectation(
   const variants = selectVariants(scope, chosen, line)
   if (variants.length === 0) return undefined
   const published = entries.find(({ name }) => name === 'published')
-  const isPublished = published ? reader.value('published', PUBLISHED, published)?.value === true : hasSource
+  const isPublished = published
+    ? reader.value('published', PUBLISHED, published)?.value === true
+    : hasSource
   const missed = document.text(entries.find(({ name }) => name === 'missed'))
   const taken = entries.find(({ name }) => name === 'basis')
   const basis = taken && (reader.value('basis', BASIS, taken)?.value as Basis | undefined)
-  return { metric, variants, ...range.value, text, line, isPublished, ...defined({ basis, missed }) }
+  return {
+    metric,
+    variants,
+    ...range.value,
+    text,
+    line,
+    isPublished,
+    ...defined({ basis, missed })
+  }
 }
 
 /** Reads `1.9 within 3 %`, `above 95 %`, `below 2 s` or `between 1 s and 2 s`, also with signs such as ± and ≥. */
@@ -141,11 +155,13 @@ function boundsOf(text: string): Outcome<Pick<Expectation, 'value' | 'low' | 'hi
   const wrong = read.find((one) => 'wrong' in one)
   if (wrong !== undefined) return wrong
   const [first = 0, second = 0] = read.filter((one) => 'value' in one).map((one) => one.value)
-  if (word !== 'within' && value !== '') return { wrong: `'${value}' has no meaning before '${word}'` }
+  if (word !== 'within' && value !== '')
+    return { wrong: `'${value}' has no meaning before '${word}'` }
   if (word === 'above') return { value: { low: first, high: Number.POSITIVE_INFINITY } }
   if (word === 'below') return { value: { low: Number.NEGATIVE_INFINITY, high: first } }
   if (word === 'between') {
-    if (parts.length !== 2 || second < first) return { wrong: 'it needs a lower and an upper bound' }
+    if (parts.length !== 2 || second < first)
+      return { wrong: 'it needs a lower and an upper bound' }
     return { value: { low: first, high: second } }
   }
   const max = rest.trim().endsWith('%') ? Math.abs(first) * second : second

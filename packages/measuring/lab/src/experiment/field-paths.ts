@@ -50,14 +50,16 @@ export function unknownField(
     namesakes
   ]
   const guess = guesses.find((paths) => paths.length > 0)
-  const hint = guess === undefined ? `there are ${joinWithOr(allowed)}` : `did you mean ${joinWithOr(guess)}?`
+  const hint =
+    guess === undefined ? `there are ${joinWithOr(allowed)}` : `did you mean ${joinWithOr(guess)}?`
   return `there is no field '${path}'; ${hint}`
 }
 
 /** The error message for a group of fields that was given a single value, as in `latency: 50 ms`. */
 export function valueForGroup(path: string, written: string, fields: Fields): string {
   const fitting = [...fields].filter(
-    ([name, field]) => name.startsWith(`${path}.`) && !takesAnyText(field) && 'value' in field.read(written)
+    ([name, field]) =>
+      name.startsWith(`${path}.`) && !takesAnyText(field) && 'value' in field.read(written)
   )
   const hint =
     fitting.length > 0

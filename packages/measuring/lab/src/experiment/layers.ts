@@ -45,13 +45,15 @@ export class LayerReader {
       const field = fieldAt(fields, path)
       if (field !== undefined) {
         const before = layer.get(path)
-        if (before !== undefined) document.addFault(line, `'${path}' is repeated, after line ${before.line}`)
+        if (before !== undefined)
+          document.addFault(line, `'${path}' is repeated, after line ${before.line}`)
         const given = this.value(path, field, entry)
         if (given !== undefined) layer.set(path, given)
         return
       }
       const children = childrenOf(fields, `${path}.`)
-      if (children.length === 0) return document.addFault(line, unknownField(name, prefix, fields, sections))
+      if (children.length === 0)
+        return document.addFault(line, unknownField(name, prefix, fields, sections))
       const quorum = path === 'quorum' ? quorumEntries(entry) : undefined
       if (quorum === undefined && isScalar(value))
         return document.addFault(line, valueForGroup(path, scalarText(value) ?? '', fields))
@@ -87,7 +89,8 @@ export class LayerReader {
       if (/^[^,]+(?:, [^,]+)+$/.test(written)) return refuse(`'${written}'`, several)
       return refuse(`'${written}'`, outcome.wrong)
     }
-    const isPath = field.allowed === FILE || (path === 'overlay.protocol' && isProtocolFile(written))
+    const isPath =
+      field.allowed === FILE || (path === 'overlay.protocol' && isProtocolFile(written))
     return { value: isPath ? this.#pathOf(written) : outcome.value, written, line }
   }
 
@@ -104,7 +107,8 @@ export function merge(layers: readonly Layer[]): Layer {
   const merged = new Map<string, LayerValue>()
   for (const layer of layers)
     for (const [path, given] of layer) {
-      for (const rival of EXCLUSIVE_FIELDS.find((group) => group.includes(path)) ?? []) merged.delete(rival)
+      for (const rival of EXCLUSIVE_FIELDS.find((group) => group.includes(path)) ?? [])
+        merged.delete(rival)
       merged.set(path, given)
     }
   return merged
@@ -121,6 +125,7 @@ function quorumEntries({ value, line }: Entry): Entry[] | undefined {
     : scalarText(value)
   const numbers = QUORUM.exec(written ?? '')?.groups
   return (
-    numbers && Object.entries(numbers).map(([name, number]) => ({ name, line, value: new Scalar(number) }))
+    numbers &&
+    Object.entries(numbers).map(([name, number]) => ({ name, line, value: new Scalar(number) }))
   )
 }

@@ -54,7 +54,15 @@ const ALWAYS = [
   'loss',
   'churn',
   'nat.share',
-  ...inGroup('workload', ['every', 'rate', 'lookups', 'timeout', 'failed', 'objects', 'popularity']),
+  ...inGroup('workload', [
+    'every',
+    'rate',
+    'lookups',
+    'timeout',
+    'failed',
+    'objects',
+    'popularity'
+  ]),
   // Real nodes make their own handshake, which this field describes.
   'overlay.handshake'
 ]
@@ -73,7 +81,13 @@ const REAL_HALLEY: RunnerSupport = {
 
 const HALLEY: RunnerSupport = {
   why: 'whole nodes run Halley, which decides this itself',
-  free: [...REAL_HALLEY.free, 'bandwidth', 'odd', 'upkeep', ...inGroup('overlay', ['k', 'alpha', 'timeout'])],
+  free: [
+    ...REAL_HALLEY.free,
+    'bandwidth',
+    'odd',
+    'upkeep',
+    ...inGroup('overlay', ['k', 'alpha', 'timeout'])
+  ],
   restricted: REAL_HALLEY.restricted
 }
 
@@ -105,15 +119,23 @@ export function isIgnoredInNetwork(path: string): boolean {
 }
 
 /** @param written the fields that the file sets */
-export function findUnsupported(settings: Settings, on: Place, written: ReadonlySet<string>): Unsupported[] {
+export function findUnsupported(
+  settings: Settings,
+  on: Place,
+  written: ReadonlySet<string>
+): Unsupported[] {
   const { depth, overlay, quorum, phases, program } = settings
   const hasNoObjects = phases.some(({ workload }) => workload.objects === 0)
-  const idle = ['workload.popularity', 'cache.at'].filter((path) => hasNoObjects && written.has(path))
+  const idle = ['workload.popularity', 'cache.at'].filter(
+    (path) => hasNoObjects && written.has(path)
+  )
   if (settings.collect !== undefined && depth === 'nodes' && program === undefined)
     return [{ path: 'collect', text: 'collect needs a program, whose onGet returns the rows' }]
   if (on === 'network') {
     const text = '--on network runs measuring objects: write program, collect and workload.objects'
-    return settings.collect === undefined || program === undefined || settings.workload.objects === 0
+    return settings.collect === undefined ||
+      program === undefined ||
+      settings.workload.objects === 0
       ? [{ path: 'collect', text }]
       : []
   }
@@ -126,8 +148,12 @@ export function findUnsupported(settings: Settings, on: Place, written: Readonly
     return [{ path: 'nodes', text }]
   }
   if (isModel)
-    return idle.map((path) => ({ path, text: `${path} is about objects: write workload.objects as well` }))
-  const { why, free, restricted } = on === 'sim' ? HALLEY : depth === 'nodes' ? REAL_HALLEY : REAL_KAD_DHT
+    return idle.map((path) => ({
+      path,
+      text: `${path} is about objects: write workload.objects as well`
+    }))
+  const { why, free, restricted } =
+    on === 'sim' ? HALLEY : depth === 'nodes' ? REAL_HALLEY : REAL_KAD_DHT
   const where = on === 'sim' ? `depth: ${depth}` : `--on ${on}`
   const found = [...written].flatMap((path): Unsupported[] => {
     if (free.some((one) => path === one || path.startsWith(`${one}.`))) return []
@@ -136,7 +162,9 @@ export function findUnsupported(settings: Settings, on: Place, written: Readonly
     const instead = possible === undefined ? '' : `; possible: ${possible.join(', ')}`
     const what = possible === undefined ? path : `${path}: ${value}`
     const reason =
-      Object.entries(depth === 'nodes' ? ALTERNATIVES : {}).find(([one]) => path.startsWith(one))?.[1] ?? why
+      Object.entries(depth === 'nodes' ? ALTERNATIVES : {}).find(([one]) =>
+        path.startsWith(one)
+      )?.[1] ?? why
     return [{ path, text: `${what} is not possible with ${where}: ${reason}${instead}` }]
   })
   const refuse = (path: string, text: string): unknown => found.push({ path, text })
@@ -174,7 +202,9 @@ export function findIgnored(settings: Settings, written: ReadonlySet<string>): s
       : [...written].filter((path) => OF_WHOLE_NODES.some((one) => path.startsWith(one)))
   // Each depth has its own field for the number of copies. Nothing is lost if both say the same.
   const haveSameCopies = overlay.replicas === copiesOf({ ...settings, depth: 'nodes' })
-  return paths.filter((path) => !(haveSameCopies && ['overlay.replicas', 'quorum.n'].includes(path)))
+  return paths.filter(
+    (path) => !(haveSameCopies && ['overlay.replicas', 'quorum.n'].includes(path))
+  )
 }
 
 /** Whether a trace decides how many nodes there are, and when they come and leave. */
@@ -196,5 +226,7 @@ export function copiesOf({ depth, overlay, quorum }: Settings): number {
 }
 
 function valueAt(settings: object, path: string): unknown {
-  return path.split('.').reduce((part: unknown, name) => (part as Record<string, unknown>)[name], settings)
+  return path
+    .split('.')
+    .reduce((part: unknown, name) => (part as Record<string, unknown>)[name], settings)
 }

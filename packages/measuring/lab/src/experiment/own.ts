@@ -41,5 +41,7 @@ export function readParameter(written: string, usual: Parameter): Outcome<Parame
   if (typeof usual === 'string') return { value: written }
   const outcome = typeof usual === 'number' ? readAny(written) : FIELDS.nat.listed.read(written)
   const allowed = typeof usual === 'number' ? 'a number, with or without a unit' : 'yes or no'
-  return 'value' in outcome ? outcome : { wrong: `${allowed}${outcome.wrong && ` (${outcome.wrong})`}` }
+  return 'value' in outcome
+    ? outcome
+    : { wrong: `${allowed}${outcome.wrong && ` (${outcome.wrong})`}` }
 }

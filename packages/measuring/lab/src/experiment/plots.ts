@@ -55,7 +55,9 @@ export function isColumn(name: string): boolean {
 export function readPlots(section: Entry, scope: Scope): Plot[] {
   const { document } = scope
   return document.oneOrMore(section, 'a list of plots').flatMap((item) => {
-    const entries = isScalar(item.value) ? [{ ...item, name: 'plot' }] : document.below(item, OPTIONS)
+    const entries = isScalar(item.value)
+      ? [{ ...item, name: 'plot' }]
+      : document.below(item, OPTIONS)
     for (const { name, line } of entries)
       if (!OPTIONS.includes(name))
         document.addFault(line, `a plot has no field '${name}'; there are ${joinWithOr(OPTIONS)}`)
@@ -67,7 +69,9 @@ export function readPlots(section: Entry, scope: Scope): Plot[] {
     }
     const scale = (name: string) =>
       checked(name, (text) =>
-        text === 'linear' || text === 'log' ? undefined : `${name} is '${text}'; allowed: linear or log`
+        text === 'linear' || text === 'log'
+          ? undefined
+          : `${name} is '${text}'; allowed: linear or log`
       ) as Plot['xScale']
     if (field('plot') === undefined)
       document.addFault(item.line, 'a plot needs to say what it shows, such as plot: hops.mean')

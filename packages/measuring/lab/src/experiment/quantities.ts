@@ -57,7 +57,8 @@ export const readShare = (written: string): Outcome<number> => read(written, SHA
 export const readSize = (written: string): Outcome<number> =>
   read(written, SIZES, ['bytes', 'kB', 'KiB', 'MB'])
 /** Events per second. */
-export const readRate = (written: string): Outcome<number> => read(written, RATES, ['/s', '/min', '/h'])
+export const readRate = (written: string): Outcome<number> =>
+  read(written, RATES, ['/s', '/min', '/h'])
 /** Bytes per second. */
 export const readSpeed = (written: string): Outcome<number> =>
   read(written, SPEEDS, ['kbit/s', 'Mbit/s', 'MB/s'])
@@ -86,7 +87,8 @@ function read(written: string, units: Units, usual: readonly string[]): Outcome<
   const comma = /^([+-]?\d+),(\d+)(.*)$/.exec(text)
   if (comma !== null) {
     const [, whole = '', rest = '', end = ''] = comma
-    const thousands = rest.length === 3 ? `, or ${whole}${rest}${end} if the comma separates thousands` : ''
+    const thousands =
+      rest.length === 3 ? `, or ${whole}${rest}${end} if the comma separates thousands` : ''
     return { wrong: `a comma is not allowed in a number: write ${whole}.${rest}${end}${thousands}` }
   }
   const number = Number(digits.replaceAll('_', ''))
@@ -99,7 +101,9 @@ function read(written: string, units: Units, usual: readonly string[]): Outcome<
   if (unit === '' && number === 0) return { value: 0 }
   // In papers, a bare 0.2 usually means 20 %.
   if (unit === '' && units === SHARES && number > 0 && number < 1)
-    return { wrong: `it has no unit: write ${exact(100 * number)} %, or ${digits} % if that is meant` }
+    return {
+      wrong: `it has no unit: write ${exact(100 * number)} %, or ${digits} % if that is meant`
+    }
   const examples = usual.map((one) => `${digits}${one.startsWith('/') ? '' : ' '}${one}`)
   if (unit === '') return { wrong: `it has no unit: write ${joinWithOr(examples)}` }
   return { wrong: `'${unit}' is not one of its units: write ${joinWithOr(examples)}` }
@@ -112,7 +116,8 @@ function exact(value: number): number {
 
 /** `1 h`, in the largest unit that gives an integer. */
 export function showTime(ms: number): string {
-  const unit = ['h', 'min', 's'].find((one) => ms !== 0 && ms % (TIMES[one] as number) === 0) ?? 'ms'
+  const unit =
+    ['h', 'min', 's'].find((one) => ms !== 0 && ms % (TIMES[one] as number) === 0) ?? 'ms'
   return ms === 0 ? '0' : `${ms / (TIMES[unit] as number)} ${unit}`
 }
 

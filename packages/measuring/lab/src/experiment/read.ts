@@ -51,7 +51,9 @@ export class ExperimentError extends Error {
   readonly faults: readonly Fault[]
 
   constructor(file: string, faults: readonly Fault[]) {
-    super(faults.map(({ line, text }) => `${file}${line > 0 ? `:${line}` : ''}: ${text}`).join('\n'))
+    super(
+      faults.map(({ line, text }) => `${file}${line > 0 ? `:${line}` : ''}: ${text}`).join('\n')
+    )
     this.name = 'ExperimentError'
     this.faults = faults
   }
@@ -124,7 +126,8 @@ export function readExperiment(
     isNamedPlot(of) || isColumn(of) ? [] : [of, against]
   )
   const experiment: Experiment = {
-    title: document.text(section('title')) ?? (file.split('/').at(-1) ?? '').replace(/\.ya?ml$/, ''),
+    title:
+      document.text(section('title')) ?? (file.split('/').at(-1) ?? '').replace(/\.ya?ml$/, ''),
     ...defined({ source, about }),
     runs: resolved.flatMap(({ name, swept, settings }) =>
       seeds.map((seed) => ({ variant: name, seed, settings, swept }))

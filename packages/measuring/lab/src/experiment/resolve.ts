@@ -5,7 +5,13 @@
 import type { ExperimentDocument } from './document.ts'
 import { ALL_FIELDS, FIELDS_OF_PHASES, type Fields } from './field-paths.ts'
 import { type Layer, type LayerReader, type LayerValue, merge } from './layers.ts'
-import { findIgnored, findReplaced, findUnsupported, isIgnoredInNetwork, type Place } from './limits.ts'
+import {
+  findIgnored,
+  findReplaced,
+  findUnsupported,
+  isIgnoredInNetwork,
+  type Place
+} from './limits.ts'
 import { type OwnProtocols, readParameter } from './own.ts'
 import { joinWithOr } from './quantities.ts'
 import { FIELDS, type Field, type Phase, type Settings } from './settings.ts'
@@ -45,9 +51,19 @@ export class Resolver {
       const written = merge([...variant.layers, ...phases.map(({ layer }) => layer)])
       this.#checkSupport(settings, written, modelled)
       if (this.#on === 'network')
-        return { ...variant, settings, replaced: [], ignored: this.#ignoredInNetwork(variant, written) }
+        return {
+          ...variant,
+          settings,
+          replaced: [],
+          ignored: this.#ignoredInNetwork(variant, written)
+        }
       const ignored = this.#on === 'sim' ? findIgnored(settings, new Set(written.keys())) : []
-      return { ...variant, settings, ignored, replaced: findReplaced(settings, [...written.keys()]) }
+      return {
+        ...variant,
+        settings,
+        ignored,
+        replaced: findReplaced(settings, [...written.keys()])
+      }
     })
     for (const [{ line }, fault] of this.#unused)
       if (fault !== undefined) this.#document.addFault(line, fault)
@@ -67,11 +83,17 @@ export class Resolver {
 
   #settingsOf(base: Layer, phaseLayers: readonly PhaseLayer[]): Settings {
     const { family, parameters } = this.#protocolOf(base)
-    const common = { ...this.#values(ALL_FIELDS, base, family), parameters } as Omit<Settings, 'phases'>
+    const common = { ...this.#values(ALL_FIELDS, base, family), parameters } as Omit<
+      Settings,
+      'phases'
+    >
     const inherited = new Map([...base].filter(([path]) => /^(?:churn|workload)\./.test(path)))
     const written = phaseLayers.map(
       ({ name, layer }) =>
-        ({ name, ...this.#values(FIELDS_OF_PHASES, merge([inherited, layer]), family, base) }) as Phase
+        ({
+          name,
+          ...this.#values(FIELDS_OF_PHASES, merge([inherited, layer]), family, base)
+        }) as Phase
     )
     const phases = written.length > 0 ? written : defaultPhases(common)
     if (common.overlay.static && phases.some(bringsNewNodes))
@@ -80,7 +102,8 @@ export class Resolver {
         'with overlay.static, new nodes would never have a table: write churn.identity: same, or leave churn out'
       )
     // A trace is read once, when the run begins.
-    const replayed = common.depth === 'overlay' && this.#on === 'sim' ? common.churn : phases[0]?.churn
+    const replayed =
+      common.depth === 'overlay' && this.#on === 'sim' ? common.churn : phases[0]?.churn
     for (const { layer } of phaseLayers)
       for (const name of ['trace', 'format', 'skip'] as const) {
         const given = layer.get(`churn.${name}`)
@@ -103,7 +126,10 @@ export class Resolver {
   }
 
   /** Loads the protocol. Its family is the built-in protocol whose fields and defaults it has. The family `Peer` has all fields. */
-  #protocolOf(layer: Layer): { readonly family: string; readonly parameters: Settings['parameters'] } {
+  #protocolOf(layer: Layer): {
+    readonly family: string
+    readonly parameters: Settings['parameters']
+  } {
     const { value: name = FIELDS.overlay.protocol.fallback.value, line = 0 } =
       layer.get('overlay.protocol') ?? {}
     const loaded = this.#protocols.load(String(name))
@@ -119,13 +145,18 @@ export class Resolver {
         const others = joinWithOr(Object.keys(declared))
         const text = `no protocol of this experiment has the parameter ${key}${others && `; there are ${others}`}`
         // A message that can list other parameters replaces an earlier message.
-        if (!this.#unused.has(given) || (others && this.#unused.get(given))) this.#unused.set(given, text)
+        if (!this.#unused.has(given) || (others && this.#unused.get(given)))
+          this.#unused.set(given, text)
         continue
       }
       this.#unused.set(given, undefined)
       const outcome = readParameter(given.written, fallback)
       if ('value' in outcome) parameters[key] = outcome.value
-      else this.#document.addFault(given.line, `${path} is '${given.written}'; allowed: ${outcome.wrong}`)
+      else
+        this.#document.addFault(
+          given.line,
+          `${path} is '${given.written}'; allowed: ${outcome.wrong}`
+        )
     }
     return { family: protocol.family, parameters }
   }
@@ -143,7 +174,9 @@ export class Resolver {
         : (values.get(path) ?? outer.get(path)?.value ?? ALL_FIELDS.get(path)?.fallback.value)
     for (const [path, field] of fields) {
       const given = layer.get(path)
-      const fallback = isLengthAlone(path, layer) ? 'exponential' : defaultOf(field, protocol, values)
+      const fallback = isLengthAlone(path, layer)
+        ? 'exponential'
+        : defaultOf(field, protocol, values)
       values.set(path, given === undefined ? fallback : given.value)
       put(nested, path.split('.'), values.get(path))
       if (given === undefined) continue
@@ -168,7 +201,8 @@ export class Resolver {
     if (only === undefined) return undefined
     const [other = '', ...fitting] = only
     const chosen = chosenFor(other)
-    if (chosen === 'Peer' || fitting.includes(String(chosen)) || this.#invalid.has(other)) return undefined
+    if (chosen === 'Peer' || fitting.includes(String(chosen)) || this.#invalid.has(other))
+      return undefined
     return `${path} has no meaning with ${other}: ${chosen}; it belongs to ${joinWithOr(fitting)}`
   }
 
@@ -184,7 +218,12 @@ export class Resolver {
       const shape = values.get(`${path}.shape`) as number | undefined
       if (needsShape && shape === undefined)
         this.#document.addFault(line, `${path}.distribution: ${kind} needs ${path}.shape`)
-      if (kind === 'pareto' && shape !== undefined && shape <= 1 && values.get(`${path}.mean`) !== undefined)
+      if (
+        kind === 'pareto' &&
+        shape !== undefined &&
+        shape <= 1 &&
+        values.get(`${path}.mean`) !== undefined
+      )
         this.#document.addFault(
           line,
           `a Pareto distribution has no mean unless its shape is above 1: write the median or the scale`
@@ -216,7 +255,13 @@ function defaultOf(
   return like === undefined ? value : earlier.get(like)
 }
 
-function defaultPhases({ warmup, duration, failures, churn, workload }: Omit<Settings, 'phases'>): Phase[] {
+function defaultPhases({
+  warmup,
+  duration,
+  failures,
+  churn,
+  workload
+}: Omit<Settings, 'phases'>): Phase[] {
   return [
     { name: 'warm-up', duration: warmup, measured: false, failures: 0, joins: 0, churn, workload },
     { name: 'measured', duration, measured: true, failures, joins: 0, churn, workload }
@@ -234,7 +279,9 @@ function modelledBy(variants: readonly Variant[]): Set<LayerValue> {
     .map(({ layers }) => withImplied(layers))
     .filter((one) => one.get('depth')?.value !== 'nodes')
   const isOfModel = (path: string) => /^(?:overlay\.(?!protocol)|messages\.)/.test(path)
-  return new Set(models.flatMap((one) => [...one].flatMap(([path, given]) => (isOfModel(path) ? given : []))))
+  return new Set(
+    models.flatMap((one) => [...one].flatMap(([path, given]) => (isOfModel(path) ? given : [])))
+  )
 }
 
 /** Whether a layer sets a distribution's mean or another size, but not the distribution itself. */
@@ -243,7 +290,11 @@ function isLengthAlone(path: string, layer: Layer): boolean {
   return group !== undefined && LENGTHS.some((length) => layer.has(`${group}.${length}`))
 }
 
-function put(into: Record<string, unknown>, [name = '', ...rest]: readonly string[], value: unknown): void {
+function put(
+  into: Record<string, unknown>,
+  [name = '', ...rest]: readonly string[],
+  value: unknown
+): void {
   if (rest.length === 0) into[name] = value
   else {
     into[name] ??= {}

@@ -90,17 +90,29 @@ function count<T extends number | undefined>(
   text: string,
   more?: More<number | T>
 ): Field<number | T> {
-  return quantity(readCount, 'a whole number')(value, [low, high, `from ${low} to ${high}`], text, more)
+  return quantity(readCount, 'a whole number')(
+    value,
+    [low, high, `from ${low} to ${high}`],
+    text,
+    more
+  )
 }
 
 /** Several integers. */
 function counts(text: string, more?: More<readonly number[]>): Field<readonly number[]> {
   const read = (written: string): Outcome<readonly number[]> => {
     const value = written.split('/').map(Number)
-    return value.every((one) => Number.isInteger(one) && one > 0 && one <= 1_000) ? { value } : { wrong: '' }
+    return value.every((one) => Number.isInteger(one) && one > 0 && one <= 1_000)
+      ? { value }
+      : { wrong: '' }
   }
-  return field<readonly number[]>(text, 'whole numbers up to 1000, such as 128/64', read, [], more, (value) =>
-    value.join('/')
+  return field<readonly number[]>(
+    text,
+    'whole numbers up to 1000, such as 128/64',
+    read,
+    [],
+    more,
+    (value) => value.join('/')
   )
 }
 
@@ -127,7 +139,12 @@ function choice<const T extends string>(
 }
 
 function yesNo(value: boolean, text: string, more?: More<boolean>): Field<boolean> {
-  const words: Readonly<Record<string, boolean>> = { yes: true, no: false, true: true, false: false }
+  const words: Readonly<Record<string, boolean>> = {
+    yes: true,
+    no: false,
+    true: true,
+    false: false
+  }
   const read = (written: string): Outcome<boolean> => {
     const word = written.toLowerCase()
     return Object.hasOwn(words, word) ? { value: words[word] as boolean } : { wrong: '' }
@@ -150,7 +167,8 @@ export function isProtocolFile(name: string): boolean {
 
 /** The name of a built-in protocol, or the file of a user's. The reader makes its path absolute. */
 function orFile(names: Field<string>): Field<string> {
-  const read = (written: string) => (isProtocolFile(written) ? { value: written } : names.read(written))
+  const read = (written: string) =>
+    isProtocolFile(written) ? { value: written } : names.read(written)
   return { ...names, allowed: `${names.allowed}; or a .ts or .js file`, read }
 }
 
@@ -165,8 +183,13 @@ function timeout(value: Timeout, text: string): Field<Timeout> {
     if (outcome.value <= 0) return { wrong: '' }
     return { value: trips === null ? { ms: outcome.value } : { roundTrips: outcome.value } }
   }
-  return field(text, 'a time such as 1500 ms, or 3 rtt for three round trips', read, value, {}, (one) =>
-    'ms' in one ? showTime(one.ms) : `${one.roundTrips} rtt`
+  return field(
+    text,
+    'a time such as 1500 ms, or 3 rtt for three round trips',
+    read,
+    value,
+    {},
+    (one) => ('ms' in one ? showTime(one.ms) : `${one.roundTrips} rtt`)
   )
 }
 
@@ -245,7 +268,11 @@ export const FIELDS = {
   /** The length of the measurement, in milliseconds. */
   duration: time(3_600_000, [1, 365 * DAYS], 'Length of the measurement.'),
   /** The share of the nodes that fail together when the measurement begins. */
-  failures: share(0, [0, 0.99], 'Share of the nodes that fail together when the measurement begins.'),
+  failures: share(
+    0,
+    [0, 0.99],
+    'Share of the nodes that fail together when the measurement begins.'
+  ),
   /** The round trips between nodes. */
   latency: {
     model: choice(
@@ -287,7 +314,11 @@ export const FIELDS = {
   ),
   /** The nodes that are behind NAT. */
   nat: {
-    share: share(0, [0, 0.95, 'up to 95 %'], 'Share of the nodes behind NAT, which cannot be dialled.'),
+    share: share(
+      0,
+      [0, 0.95, 'up to 95 %'],
+      'Share of the nodes behind NAT, which cannot be dialled.'
+    ),
     listed: yesNo(false, 'Whether other nodes add them to their routing tables anyway.')
   },
   /** The nodes that mislead lookups. */
@@ -333,9 +364,12 @@ export const FIELDS = {
     )
   },
   /** The file with the code of the objects. Undefined for plain values. */
-  program: file('The code of the objects, as for `halley deploy`. Without it, they are plain values.', {
-    only: NODES
-  }),
+  program: file(
+    'The code of the objects, as for `halley deploy`. Without it, they are plain values.',
+    {
+      only: NODES
+    }
+  ),
   collect: field<number | 'end' | undefined>(
     'How often the rows of [measuring objects](../more/lab.md#measuring-with-objects) are collected. With it, `depth` is `nodes`, and there are no other requests unless `workload` asks for them.',
     'end, or a time of at least 1 s',
@@ -352,12 +386,22 @@ export const FIELDS = {
   /** The N, R and W of the objects. */
   quorum: {
     n: count(undefined, [1, 20], 'Copies of an object. Without it: 3.', { only: NODES }),
-    r: count(undefined, [1, 20], 'Copies that a get waits for. Without it: 2, or `n` if that is less.', {
-      only: NODES
-    }),
-    w: count(undefined, [1, 20], 'Copies that a put waits for. Without it: 2, or `n` if that is less.', {
-      only: NODES
-    })
+    r: count(
+      undefined,
+      [1, 20],
+      'Copies that a get waits for. Without it: 2, or `n` if that is less.',
+      {
+        only: NODES
+      }
+    ),
+    w: count(
+      undefined,
+      [1, 20],
+      'Copies that a put waits for. Without it: 2, or `n` if that is less.',
+      {
+        only: NODES
+      }
+    )
   },
   overlay: {
     protocol: orFile(
@@ -453,10 +497,15 @@ export const FIELDS = {
       per: { pastry: 16 },
       only: XOR
     }),
-    returnedToPuts: count(20, [1, 1_000], 'Contacts in an answer to a node that stores an object.', {
-      like: 'overlay.returned',
-      only: XOR
-    }),
+    returnedToPuts: count(
+      20,
+      [1, 1_000],
+      'Contacts in an answer to a node that stores an object.',
+      {
+        like: 'overlay.returned',
+        only: XOR
+      }
+    ),
     timeout: timeout(
       { ms: 1_000 },
       'How long a node waits for an answer. `3 rtt` are three round trips to the node that it has asked.'
@@ -479,9 +528,13 @@ export const FIELDS = {
       'Which nodes enter a table: nodes that asked or answered, or also nodes that an answer named.',
       { only: XOR }
     ),
-    refresh: interval(3_600_000, 'After this time without a lookup in it, a bucket is refreshed by one.', {
-      only: XOR
-    }),
+    refresh: interval(
+      3_600_000,
+      'After this time without a lookup in it, a bucket is refreshed by one.',
+      {
+        only: XOR
+      }
+    ),
     tables: choice(
       ['random', 'balanced', 'joined', 'hypercube'],
       'random',
@@ -511,14 +564,25 @@ export const FIELDS = {
       'Whether nodes learn network coordinates (Vivaldi), which `overlay.proximity` then uses instead of true round trips.'
     ),
     successors: count(16, [1, 1_000], 'Length of a node’s successor list.', { only: CHORD }),
-    base: count(2, [2, 256], 'Fingers divide the circle by this number: 2 for the fingers of the paper.', {
+    base: count(
+      2,
+      [2, 256],
+      'Fingers divide the circle by this number: 2 for the fingers of the paper.',
+      {
+        only: CHORD
+      }
+    ),
+    stabilize: interval(
+      0,
+      'How often a node asks its successor (Chord), or a sibling, for its neighbours.',
+      {
+        per: { chord: 30_000, pastry: 30_000 },
+        only: ['overlay.protocol', 'chord', 'pastry', 'kademlia', 'kad-dht']
+      }
+    ),
+    fixFingers: interval(600_000, 'How often a node looks up all its fingers again.', {
       only: CHORD
     }),
-    stabilize: interval(0, 'How often a node asks its successor (Chord), or a sibling, for its neighbours.', {
-      per: { chord: 30_000, pastry: 30_000 },
-      only: ['overlay.protocol', 'chord', 'pastry', 'kademlia', 'kad-dht']
-    }),
-    fixFingers: interval(600_000, 'How often a node looks up all its fingers again.', { only: CHORD }),
     spread: time(5_000, [0, 365 * DAYS], 'Time until all nodes know of a join or departure.', {
       only: ['overlay.protocol', 'ring']
     })
@@ -573,7 +637,11 @@ export const FIELDS = {
       [1, 100_000_000],
       'Requests in each phase, evenly spaced, in place of `every`.'
     ),
-    targets: choice(['keys', 'nodes'], 'keys', 'Look up random keys, or the ids of nodes that are online.'),
+    targets: choice(
+      ['keys', 'nodes'],
+      'keys',
+      'Look up random keys, or the ids of nodes that are online.'
+    ),
     success: choice(
       ['any', 'nearest', 'all'],
       'any',
@@ -595,8 +663,15 @@ export const FIELDS = {
       [0, 1_000_000],
       'Objects stored before the run, at the nodes that a lookup finds. Requests are then gets, which succeed if they reach a holder.'
     ),
-    popularity: real(0, [0, 5, 'from 0 to 5'], 'The Zipf exponent of the objects’ popularity; 0: uniform.'),
-    republish: interval(0, 'How often each object is stored again, at the nodes that a lookup then finds.'),
+    popularity: real(
+      0,
+      [0, 5, 'from 0 to 5'],
+      'The Zipf exponent of the objects’ popularity; 0: uniform.'
+    ),
+    republish: interval(
+      0,
+      'How often each object is stored again, at the nodes that a lookup then finds.'
+    ),
     puts: share(
       0,
       [0, 1, 'up to 100 %'],
@@ -646,9 +721,13 @@ export const FIELDS = {
       'Share of the dials from outside that fail although the node is there.',
       { only: OUTSIDE }
     ),
-    again: yesNo(true, 'Whether a node that is seen again after a missed probe begins another lifetime.', {
-      only: OUTSIDE
-    }),
+    again: yesNo(
+      true,
+      'Whether a node that is seen again after a missed probe begins another lifetime.',
+      {
+        only: OUTSIDE
+      }
+    ),
     contact: time(
       7_200_000,
       [1_000, 365 * DAYS],

@@ -46,7 +46,10 @@ export function readVariants(
   let variants: Variant[] = [{ name: '', layers: [base], swept: {} }]
   if (named !== undefined) {
     const entries = isSeq(named.value)
-      ? document.addFault(named.line, "variants is a list; write each name before its fields, without '-'")
+      ? document.addFault(
+          named.line,
+          "variants is a list; write each name before its fields, without '-'"
+        )
       : document.below(named, ['a name for each variant, and its fields'])
     variants = (entries ?? []).map((entry) => {
       const { name, value } = entry
@@ -60,7 +63,10 @@ export function readVariants(
   // A section with a fault may be empty, which must not hide the size of the others.
   const runs = factors.reduce((product, factor) => product * BigInt(factor || 1), 1n)
   if (runs > MAX_RUNS)
-    return document.addFault(sweep?.line ?? seeds.line, `these are ${runs} runs; allowed are ${MAX_RUNS}`)
+    return document.addFault(
+      sweep?.line ?? seeds.line,
+      `these are ${runs} runs; allowed are ${MAX_RUNS}`
+    )
   for (const values of fields)
     variants = variants.flatMap((before) =>
       values.map(({ name, layers, swept }) => ({
@@ -71,7 +77,8 @@ export function readVariants(
     )
   const names = new Set<string>()
   for (const { name } of variants) {
-    if (names.has(name)) document.addFault(sweep?.line ?? 0, `the variant '${name}' would run twice`)
+    if (names.has(name))
+      document.addFault(sweep?.line ?? 0, `the variant '${name}' would run twice`)
     names.add(name)
   }
   return variants.map((one) => ({ ...one, name: one.name || 'all' }))
@@ -85,7 +92,9 @@ function sweptValues(reader: LayerReader, sweep: Entry): Variant[][] {
     const items = () => document.items(entry, `a list of values for ${path}`)
     const field = fieldAt(ALL_FIELDS, path)
     if (field !== undefined) {
-      const values = items().flatMap(({ value }) => reader.value(path, field, { ...entry, value }) ?? [])
+      const values = items().flatMap(
+        ({ value }) => reader.value(path, field, { ...entry, value }) ?? []
+      )
       return [
         values.map((given) => ({
           name: nameOf(path, given),
@@ -118,7 +127,8 @@ function nameOf(path: string, { written }: LayerValue): string {
 function shortName(path: string): string {
   const parts = path.split('.')
   if (parts[0] === 'parameters') return parts[1] as string
-  const isAlone = [...ALL_FIELDS.keys()].filter((one) => one.split('.').at(-1) === parts.at(-1)).length === 1
+  const isAlone =
+    [...ALL_FIELDS.keys()].filter((one) => one.split('.').at(-1) === parts.at(-1)).length === 1
   return parts.slice(isAlone ? -1 : -2).join('.')
 }
 
@@ -132,9 +142,11 @@ export function selectVariants(
   const { names, byWord } = indexes.getOrInsertComputed(variants, indexOf)
   const [first = names, ...others] = words?.split(/\s+/).map((word) => byWord.get(word) ?? []) ?? []
   const sets = others.map((list) => new Set(list))
-  const found = sets.length === 0 ? first : first.filter((name) => sets.every((set) => set.has(name)))
+  const found =
+    sets.length === 0 ? first : first.filter((name) => sets.every((set) => set.has(name)))
   if (found.length > 0) return found
-  const shown = names.length > LISTED ? [...names.slice(0, LISTED), `${names.length - LISTED} more`] : names
+  const shown =
+    names.length > LISTED ? [...names.slice(0, LISTED), `${names.length - LISTED} more`] : names
   document.addFault(line, `there is no variant '${words}'; there are ${joinWithOr(shown)}${hint}`)
   return found
 }
@@ -165,7 +177,8 @@ export function readSeeds(document: ExperimentDocument, entry: Entry | undefined
   }
   const words = document.texts(entry)
   if (words !== undefined) {
-    if (words.length === 0 || !words.every((word) => /^\d{1,9}$/.test(word))) return refuse(words.join(', '))
+    if (words.length === 0 || !words.every((word) => /^\d{1,9}$/.test(word)))
+      return refuse(words.join(', '))
     return [...new Set(words.map(Number))]
   }
   const written = scalarText(entry.value) ?? ''
@@ -175,7 +188,11 @@ export function readSeeds(document: ExperimentDocument, entry: Entry | undefined
   return Array.from({ length: last - first + 1 }, (_, at) => first + at)
 }
 
-export function readPhases(reader: LayerReader, entry: Entry | undefined, base: Layer): PhaseLayer[] {
+export function readPhases(
+  reader: LayerReader,
+  entry: Entry | undefined,
+  base: Layer
+): PhaseLayer[] {
   const { document } = reader
   if (entry === undefined) return []
   for (const path of ['warmup', 'duration', 'failures']) {
@@ -190,6 +207,9 @@ export function readPhases(reader: LayerReader, entry: Entry | undefined, base: 
     const entries = document.below(item, [...childrenOf(FIELDS_OF_PHASES, ''), 'name'], 'a phase')
     const fields = entries.filter(({ name }) => name !== 'name')
     const layer = reader.layer(fields, FIELDS_OF_PHASES, ['name'])
-    return { name: document.text(entries.find(({ name }) => name === 'name')) ?? `phase ${at + 1}`, layer }
+    return {
+      name: document.text(entries.find(({ name }) => name === 'name')) ?? `phase ${at + 1}`,
+      layer
+    }
   })
 }

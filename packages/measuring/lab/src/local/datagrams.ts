@@ -29,7 +29,8 @@ function delay(socket: Socket, self: string, peer: string, distances: Distances)
       if (!isClosed && distances.online.has(self) && distances.online.get(peer)?.isOpen) arrive()
     })
   }
-  socket.send = (...args: unknown[]) => carry(self, peer, args[0], () => Reflect.apply(send, socket, args))
+  socket.send = (...args: unknown[]) =>
+    carry(self, peer, args[0], () => Reflect.apply(send, socket, args))
   socket.emit = (event: string, ...args: unknown[]) => {
     const deliver = () => Reflect.apply(emit, socket, [event, ...args])
     if (event !== 'message') return deliver()

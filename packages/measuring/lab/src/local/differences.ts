@@ -21,7 +21,9 @@ export function differencesFromSimulation(settings: Settings): string[] {
   const isOpen = isOpenNetwork(settings)
   const hasChurn = phases.some(
     ({ churn }) =>
-      churn.sessions.distribution !== 'none' || churn.rate !== undefined || churn.trace !== undefined
+      churn.sessions.distribution !== 'none' ||
+      churn.rate !== undefined ||
+      churn.trace !== undefined
   )
   return [
     isOpen && 'Real nodes form an open network, as simulated ones do.',

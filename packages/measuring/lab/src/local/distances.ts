@@ -90,7 +90,9 @@ export class Distances {
 }
 
 /** The factory of a libp2p transport. */
-export type Tcp = (components: Parameters<ReturnType<typeof tcp>>[0] & { peerId: PeerId }) => Transport
+export type Tcp = (
+  components: Parameters<ReturnType<typeof tcp>>[0] & { peerId: PeerId }
+) => Transport
 
 /** Node.js publishes each socket on this diagnostics channel while `net.connect` creates it. */
 const NEW_SOCKETS = 'net.client.socket'
@@ -142,7 +144,10 @@ function delay(socket: Socket, self: string, peer: () => string | undefined, dis
   const isSilent = (): boolean => [self, peer()].some(isGone)
   // The first call records the incarnations with which the connection begins.
   isSilent()
-  const ways = { there: () => distances.delayMs(self, peer()), back: () => distances.delayMs(peer(), self) }
+  const ways = {
+    there: () => distances.delayMs(self, peer()),
+    back: () => distances.delayMs(peer(), self)
+  }
   const carryThere = delayLine(ways.there, isSilent, distances)
   const carryBack = delayLine(ways.back, isSilent, distances)
   const { push, write, destroySoon, resetAndDestroy } = socket
@@ -172,7 +177,8 @@ function delay(socket: Socket, self: string, peer: () => string | undefined, dis
 /** One direction of a connection. Returns a function that carries a packet: it calls `arrive` after the delay, and preserves order. */
 function delayLine(nextDelayMs: () => number, isSilent: () => boolean, distances: Distances) {
   /** Oldest first. */
-  const inFlight: { readonly at: number; readonly delayMs: number; readonly arrive: () => void }[] = []
+  const inFlight: { readonly at: number; readonly delayMs: number; readonly arrive: () => void }[] =
+    []
   let lastAt = 0
   const wait = (): void => {
     const [next] = inFlight

@@ -49,7 +49,8 @@ export async function startHalley(
     ...defined(quorum)
   })
   const putOf = ({ bytes, context }: Request & { kind: 'put' }): PutOptions => {
-    if (code === undefined) return { value: new Uint8Array(bytes), ...(context !== undefined && { context }) }
+    if (code === undefined)
+      return { value: new Uint8Array(bytes), ...(context !== undefined && { context }) }
     // The first put creates the object, and later ones go to its onUpdate.
     const value = paddingOf(settings, bytes)
     return context === undefined ? { code, value } : { value, update: true }

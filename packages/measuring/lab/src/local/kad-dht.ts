@@ -37,7 +37,9 @@ interface Internals {
     getMany(key: Uint8Array, options: object): AsyncIterable<QueryEvent>
   }
   readonly rpc: {
-    readonly handlers: { [name in 'FIND_NODE' | 'GET_VALUE']: { handle(...args: unknown[]): unknown } }
+    readonly handlers: {
+      [name in 'FIND_NODE' | 'GET_VALUE']: { handle(...args: unknown[]): unknown }
+    }
   }
 }
 
@@ -98,10 +100,20 @@ export async function startKadDht(
       return handle(...args)
     }
   }
-  const lookUp = (key: Uint8Array, until: readonly string[], signal: AbortSignal): Promise<Outcome> => {
+  const lookUp = (
+    key: Uint8Array,
+    until: readonly string[],
+    signal: AbortSignal
+  ): Promise<Outcome> => {
     const isEnough = (event: QueryEvent): boolean =>
       event.name === 'PEER_RESPONSE' && until.includes(event.from.toString())
-    return follow(dht, key, dht.getClosestPeers(key, { ...START_IMMEDIATELY, signal }), isEnough, signal)
+    return follow(
+      dht,
+      key,
+      dht.getClosestPeers(key, { ...START_IMMEDIATELY, signal }),
+      isEnough,
+      signal
+    )
   }
   const refreshTable = async (): Promise<void> => {
     await lookUp(libp2p.peerId.toMultihash().bytes, [], AbortSignal.timeout(JOIN_TIMEOUT_MS))
@@ -126,7 +138,8 @@ export async function startKadDht(
       if (request.kind === 'lookup') return lookUp(request.key, request.until, signal)
       const key = Buffer.from(request.key)
       if (request.kind === 'put') return store(dht, key, new Uint8Array(request.bytes), signal)
-      const isEnough = ({ name }: QueryEvent): boolean => request.isForOne === true && name === 'VALUE'
+      const isEnough = ({ name }: QueryEvent): boolean =>
+        request.isForOne === true && name === 'VALUE'
       const events = contentFetching.getMany(key, { ...START_IMMEDIATELY, signal })
       return follow(dht, key, events, isEnough, signal)
     },
@@ -137,7 +150,12 @@ export async function startKadDht(
 }
 
 /** Stores a value at the nodes nearest to its key. */
-async function store(dht: KadDHT, key: Uint8Array, value: Uint8Array, signal: AbortSignal): Promise<Outcome> {
+async function store(
+  dht: KadDHT,
+  key: Uint8Array,
+  value: Uint8Array,
+  signal: AbortSignal
+): Promise<Outcome> {
   const began = steadyMs()
   const holders: string[] = []
   for await (const event of dht.put(key, value, { ...START_IMMEDIATELY, signal }))
@@ -163,7 +181,8 @@ async function follow(
   const end = (peer: PeerId, closer?: readonly { readonly id: PeerId }[]): void => {
     const node = peer.toString()
     const depth = depths.get(node) ?? 1
-    for (const { id } of closer ?? []) if (!depths.has(id.toString())) depths.set(id.toString(), depth + 1)
+    for (const { id } of closer ?? [])
+      if (!depths.has(id.toString())) depths.set(id.toString(), depth + 1)
     const ms = steadyMs() - (askedAt.get(node) ?? began)
     steps.push({ node, depth, ...(closer !== undefined && { ms }) })
   }

@@ -17,7 +17,10 @@ export interface Call {
   readonly name: keyof Functions
   readonly args: readonly unknown[]
 }
-export type Answer = { readonly id: number } & ({ readonly result: unknown } | { readonly error: string })
+export type Answer = { readonly id: number } & (
+  | { readonly result: unknown }
+  | { readonly error: string }
+)
 
 export type Functions = typeof functions
 
@@ -95,7 +98,11 @@ const functions = {
     await setTimeout(LAST_PACKETS_MS)
   },
   /** Runs a request at a node. Returns undefined if the node left in the meantime. */
-  ask: async (number: number, request: Request, timeoutMs: number): Promise<Outcome | undefined> => {
+  ask: async (
+    number: number,
+    request: Request,
+    timeoutMs: number
+  ): Promise<Outcome | undefined> => {
     const node = nodes.get(number)
     try {
       return await node?.ask(request, timeoutMs)
@@ -120,13 +127,30 @@ const functions = {
 }
 
 /** Loads only the implementation that the experiment needs. */
-async function startNode(key: PrivateKey, data: string, contacts: readonly string[], isHidden: boolean) {
+async function startNode(
+  key: PrivateKey,
+  data: string,
+  contacts: readonly string[],
+  isHidden: boolean
+) {
   const transport = delayedTcp(distances)
   return settings.depth === 'nodes'
-    ? (await import('./halley.ts')).startHalley(key, settings, data, contacts, isHidden, transport, (one) =>
-        failures.push(one)
+    ? (await import('./halley.ts')).startHalley(
+        key,
+        settings,
+        data,
+        contacts,
+        isHidden,
+        transport,
+        (one) => failures.push(one)
       )
-    : (await import('./kad-dht.ts')).startKadDht(key, settings.overlay, contacts, isHidden, transport)
+    : (await import('./kad-dht.ts')).startKadDht(
+        key,
+        settings.overlay,
+        contacts,
+        isHidden,
+        transport
+      )
 }
 
 function nodeOf(number: number): RealNode {

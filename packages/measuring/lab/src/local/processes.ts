@@ -17,7 +17,10 @@ export class Processes {
   constructor(count: number) {
     this.count = count
     // Advanced serialization carries bytes and maps.
-    const options = { serialization: 'advanced', stdio: ['ignore', 'ignore', 'inherit', 'ipc'] } as const
+    const options = {
+      serialization: 'advanced',
+      stdio: ['ignore', 'ignore', 'inherit', 'ipc']
+    } as const
     this.#children = Array.from({ length: count }, () =>
       fork(new URL('./process.ts', import.meta.url), { ...options, stdio: [...options.stdio] })
     )
@@ -30,7 +33,9 @@ export class Processes {
       })
       child.on('exit', (code, signal) => {
         if (this.#isClosing) return
-        const error = new Error(`a process with real nodes ended with ${signal ?? `exit code ${code}`}`)
+        const error = new Error(
+          `a process with real nodes ended with ${signal ?? `exit code ${code}`}`
+        )
         for (const { reject } of this.#waiting.values()) reject(error)
         this.#waiting.clear()
       })

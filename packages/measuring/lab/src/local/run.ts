@@ -34,7 +34,12 @@ export const runLocally: Runner = async (settings, seed, recorder, signal) => {
   const folder = await mkdtemp(join(tmpdir(), 'halley-lab-'))
   const processes = new Processes(Math.min(PROCESSES, availableParallelism()))
   try {
-    await new Run(new Script(settings, seed, recorder, 'local'), recorder, signal, processes).execute(folder)
+    await new Run(
+      new Script(settings, seed, recorder, 'local'),
+      recorder,
+      signal,
+      processes
+    ).execute(folder)
   } finally {
     await processes.close()
     await rm(folder, { recursive: true, force: true })
@@ -103,7 +108,8 @@ class Run {
     const warning = busyWarning(sumOf(await this.#processes.all('takeDelays')))
     if (warning !== undefined) this.#recorder.warn?.(warning)
     const traffic = await this.#traffic()
-    for (const node of [...this.#online.keys()].sort((a, b) => a - b)) await this.#report(node, traffic)
+    for (const node of [...this.#online.keys()].sort((a, b) => a - b))
+      await this.#report(node, traffic)
     for (const failure of (await this.#processes.all('failures')).flat()) collector.failed(failure)
     if (this.#settings.program !== undefined) this.#recorder.objects?.(collector.results())
     this.#recorder.progress(1)
@@ -126,8 +132,10 @@ class Run {
     await eachOf(others, { atOnce: count, signal: this.#signal }, (node) =>
       this.#processes.of('refreshTable', node)
     )
-    await eachOf(Array(this.#script.objects).keys(), { atOnce: AT_ONCE, signal: this.#signal }, (object) =>
-      this.#store(object)
+    await eachOf(
+      Array(this.#script.objects).keys(),
+      { atOnce: AT_ONCE, signal: this.#signal },
+      (object) => this.#store(object)
     )
     await this.#processes.all('addLatency')
     this.#beganAt = steadyMs()
@@ -138,9 +146,17 @@ class Run {
     const read = async (object: number): Promise<Reading> => {
       const { payload, timeout } = this.#phase.workload
       const from = [...this.#online.keys()][turn++ % this.#online.size]
-      const request = { kind: 'get', key: this.#keyOf(object), payload, isCollecting: true } as const
-      const outcome = from === undefined ? undefined : await this.#processes.of('ask', from, request, timeout)
-      return outcome?.answers ? { answers: outcome.answers } : { error: outcome?.error ?? 'TIMEOUT' }
+      const request = {
+        kind: 'get',
+        key: this.#keyOf(object),
+        payload,
+        isCollecting: true
+      } as const
+      const outcome =
+        from === undefined ? undefined : await this.#processes.of('ask', from, request, timeout)
+      return outcome?.answers
+        ? { answers: outcome.answers }
+        : { error: outcome?.error ?? 'TIMEOUT' }
     }
     for (const collection of collectionsOf(this.#settings)) {
       await this.#until(collection.at)
@@ -155,7 +171,12 @@ class Run {
     const request = { kind: 'put', key, bytes: this.#script.sizeOf(object) } as const
     const node = first[object % first.length] as number
     for (let tries = 1; this.#users.putsOf(key) === 0 && !this.#holders.has(key); tries++) {
-      const outcome = await this.#processes.of('ask', node, request, this.#settings.workload.timeout)
+      const outcome = await this.#processes.of(
+        'ask',
+        node,
+        request,
+        this.#settings.workload.timeout
+      )
       // A kad-dht node also stores its own puts.
       if (outcome?.holders !== undefined)
         this.#holders.set(key, new Set([...outcome.holders, (this.#online.get(node) as Online).id]))
@@ -265,7 +286,8 @@ class Run {
         ? await this.#request(requester, act)
         : await this.#lookUp(requester, act)
     // A request is not recorded if its node left in the meantime.
-    if (result === undefined || lookup === undefined || this.#online.get(act.from) !== requester) return
+    if (result === undefined || lookup === undefined || this.#online.get(act.from) !== requester)
+      return
     const { error, ms, ...rest } = result
     const ok = error === undefined
     const { failed = ms } = this.#phase.workload
@@ -287,8 +309,11 @@ class Run {
     const { overlay } = this.#settings
     const { workload } = this.#phase
     const name = act.kind === 'lookup' ? undefined : this.#keyOf(act.object)
-    const target = act.kind === 'lookup' && act.node !== undefined ? this.#online.get(act.node) : undefined
-    const drawn = Buffer.from(name ?? `${this.#script.seed} ${act.kind === 'lookup' ? act.draw : ''}`)
+    const target =
+      act.kind === 'lookup' && act.node !== undefined ? this.#online.get(act.node) : undefined
+    const drawn = Buffer.from(
+      name ?? `${this.#script.seed} ${act.kind === 'lookup' ? act.draw : ''}`
+    )
     const key = target === undefined ? drawn : keyOf(target.id)
     const position = positionOf(key)
     const aimsNow = (count: number): Online[] => {
@@ -317,7 +342,11 @@ class Run {
       one !== undefined && (one === requester || answered.has(one.id))
     const right = isForOne ? aims : aimsNow(overlay.replicas)
     const found = right.filter(isFound).length
-    const isRight = { any: found > 0, nearest: isFound(right[0]), all: found > 0 && found === right.length }
+    const isRight = {
+      any: found > 0,
+      nearest: isFound(right[0]),
+      all: found > 0 && found === right.length
+    }
     const why = error ?? (isRight[workload.success] ? undefined : 'NOT_FOUND')
     return {
       key: hex(position),
@@ -350,10 +379,18 @@ class Run {
     const seen = outcome.context === undefined ? undefined : decodeContext(key, outcome.context)
     if (seen !== undefined) this.#users.observe(kind, key, seen)
     // Real nodes do not report which peers they contacted.
-    const unknown = { requests: Number.NaN, timeouts: Number.NaN, found: 0, wanted: 0, holders: Number.NaN }
+    const unknown = {
+      requests: Number.NaN,
+      timeouts: Number.NaN,
+      found: 0,
+      wanted: 0,
+      holders: Number.NaN
+    }
     const position = positionOf(key)
     // In a ring, the client's node may read the replicas itself.
-    const isHome = this.#nearest(position, this.#settings.quorum.n ?? DEFAULT_QUORUM.n).includes(requester)
+    const isHome = this.#nearest(position, this.#settings.quorum.n ?? DEFAULT_QUORUM.n).includes(
+      requester
+    )
     const hops = isHome && (coordinator ?? requester.id) === requester.id ? 0 : 1
     const others = [...this.#online].filter(([, { id }]) => named.includes(id))
     const trips = others.map(([node]) => this.#script.latency.roundTrip(from, node))
@@ -369,7 +406,9 @@ class Run {
 
   /** The nodes responsible for a key, the nearest first. */
   #nearest(position: Buffer, count: number): Online[] {
-    const homes = this.#online.values().filter(({ isOpen }) => isOpen || this.#settings.depth === 'nodes')
+    const homes = this.#online
+      .values()
+      .filter(({ isOpen }) => isOpen || this.#settings.depth === 'nodes')
     return nearestTo(position, homes, (one) => one.position, count)
   }
 

@@ -26,7 +26,8 @@ export async function startPrograms(path: string, collector: Collector) {
       asked.push(call)
     },
     /** They call this when they refuse a handler's outcome. */
-    rejecting: (_node: string, rejected: Parameters<typeof logs.rejected>[0]) => logs.rejected(rejected),
+    rejecting: (_node: string, rejected: Parameters<typeof logs.rejected>[0]) =>
+      logs.rejected(rejected),
     /** Whether any handler is waiting for `run`. */
     get isAsked() {
       return asked.length > 0

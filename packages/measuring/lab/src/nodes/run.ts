@@ -23,9 +23,21 @@ import {
   type Quorum,
   sha256
 } from '@halley/model'
-import { addParticipant, addressOf, emptyWorld, type TraceEvent, type World } from '@halley/simulator'
+import {
+  addParticipant,
+  addressOf,
+  emptyWorld,
+  type TraceEvent,
+  type World
+} from '@halley/simulator'
 import type { Phase, Settings } from '../experiment/settings.ts'
-import { type Collection, Collector, collectionsOf, READING, type Reading } from '../objects/collector.ts'
+import {
+  type Collection,
+  Collector,
+  collectionsOf,
+  READING,
+  type Reading
+} from '../objects/collector.ts'
 import { paddingOf } from '../objects/program.ts'
 import { retransmitDelay } from '../overlay/latency.ts'
 import { sharesByXor } from '../overlay/shares.ts'
@@ -155,7 +167,9 @@ class Run {
     const between = (from: NodeId, to: NodeId): number => {
       const roundTrip = this.#script.latency.roundTrip(numberOf(from), numberOf(to))
       const usual = (roundTrip / 2) * (1 + settings.latency.jitter * (2 * jitter.next() - 1))
-      return this.#connecting(from, to, roundTrip) + usual + retransmitDelay(loss, roundTrip, losses)
+      return (
+        this.#connecting(from, to, roundTrip) + usual + retransmitDelay(loss, roundTrip, losses)
+      )
     }
     this.#world = emptyWorld({
       seed: `lab ${seed}`,
@@ -202,7 +216,8 @@ class Run {
     // Let measured requests finish, even after the end of the run.
     while (this.#measuredInFlight > 0) await this.#advanceTime(this.#world.agenda.now + STEP_MS)
     const shares = this.#shares()
-    for (const node of [...this.#online].sort((a, b) => a - b)) this.#report(node, shares.get(nameOf(node)))
+    for (const node of [...this.#online].sort((a, b) => a - b))
+      this.#report(node, shares.get(nameOf(node)))
     if (last !== undefined) this.#collect(last)
     while (this.#readsInFlight > 0) await this.#advanceTime(this.#world.agenda.now + STEP_MS)
     this.#recorder.progress(1)
@@ -309,7 +324,8 @@ class Run {
   /** With `odd.kind: one-address`, all odd nodes are on one machine, which now fails. */
   #failOddMachine(): void {
     for (const node of this.#online)
-      if (this.#isOdd(node)) this.#execute({ at: 0, type: 'leave', node, isLost: true, isGraceful: false })
+      if (this.#isOdd(node))
+        this.#execute({ at: 0, type: 'leave', node, isLost: true, isGraceful: false })
   }
 
   #leave({ node, isLost, isGraceful }: ScriptStep & { type: 'leave' }): void {
@@ -330,7 +346,8 @@ class Run {
     if (handshake === 0 || this.#dialled.get(to)?.has(from)) return 0
     const { agenda, overlay } = this.#world
     const peers = this.#dialled.get(from) ?? new Map<NodeId, number>()
-    const readyAt = peers.get(to) ?? agenda.now + (overlay.hasMet(from, to) ? 0 : handshake * roundTrip)
+    const readyAt =
+      peers.get(to) ?? agenda.now + (overlay.hasMet(from, to) ? 0 : handshake * roundTrip)
     this.#dialled.set(from, peers.set(to, readyAt))
     return Math.max(0, readyAt - agenda.now)
   }
@@ -406,7 +423,9 @@ class Run {
     }
     // The first put creates the object, and later ones go to its onUpdate.
     const value = encodeValue(paddingOf(this.#settings, size))
-    return this.#users.putsOf(key) === 0 ? { op, key, value, code } : { op, key, value, update: true }
+    return this.#users.putsOf(key) === 0
+      ? { op, key, value, code }
+      : { op, key, value, update: true }
   }
 
   #listen(event: TraceEvent): void {
@@ -477,14 +496,24 @@ class Run {
     if (number === undefined) return
     const at = this.#world.agenda.now - this.#beganAt
     const took = ms === undefined ? {} : { ms }
-    this.#recorder.step?.({ at, lookup: number, to: numberOf(to), id: hex(to), ...took, named: 0, nearer: 0 })
+    this.#recorder.step?.({
+      at,
+      lookup: number,
+      to: numberOf(to),
+      id: hex(to),
+      ...took,
+      named: 0,
+      nearer: 0
+    })
   }
 
   #record(operation: Operation, response: ClientResponse | undefined): void {
     const { kind, key, from, at, asked, requests, timeouts } = operation
     const lookup = operation.number as number
     const { n, r } = this.#quorum
-    const holders = [...(this.#holders.get(key) ?? [])].filter((node) => this.#online.has(numberOf(node)))
+    const holders = [...(this.#holders.get(key) ?? [])].filter((node) =>
+      this.#online.has(numberOf(node))
+    )
     const coordinator = response?.ok ? response.coordinator : nameOf(from)
     const reached = new Set([...asked, coordinator])
     // A get needs R copies. A put writes N; with overlay placement they are at the nodes nearest to the key.
@@ -494,10 +523,17 @@ class Run {
     const found = right.filter((node) => reached.has(node))
     for (const node of right) {
       const isFound = reached.has(node)
-      this.#recorder.wanted?.({ lookup, node: numberOf(node), id: hex(node), found: isFound, named: isFound })
+      this.#recorder.wanted?.({
+        lookup,
+        node: numberOf(node),
+        id: hex(node),
+        found: isFound,
+        named: isFound
+      })
     }
     const isEmpty = response?.ok === true && response.op === 'get' && response.replies.length === 0
-    const error = response === undefined ? 'TIMEOUT' : response.ok ? 'NOT_FOUND' : response.failure.code
+    const error =
+      response === undefined ? 'TIMEOUT' : response.ok ? 'NOT_FOUND' : response.failure.code
     const ok = response?.ok === true && !isEmpty
     const ms = this.#world.agenda.now - at
     this.#recorder.lookup({
@@ -524,7 +560,9 @@ class Run {
   /** Whether an acknowledged put is on no disk. The disk of an offline node that may come back counts. */
   #isLost(key: string): boolean {
     const hosts = [...(this.#holders.get(key) ?? [])].map((node) => this.#world.host(node))
-    const contexts = hosts.flatMap(({ gone, disk }) => (gone ? [] : [disk.copy(key).record.context]))
+    const contexts = hosts.flatMap(({ gone, disk }) =>
+      gone ? [] : [disk.copy(key).record.context]
+    )
     const stored = contexts.reduce((all, one) => join(all, one), EMPTY_VECTOR)
     return this.#users.missedBy(stored, key, this.#users.putsOf(key)) > 0
   }
@@ -533,7 +571,8 @@ class Run {
   #read({ key, from, puts }: Operation, { context, replies }: GetResponse): Partial<LookupRow> {
     const known = { missed: this.#users.missedBy(context, key, puts), versions: replies.length }
     if (this.#programs === undefined) return known
-    const isNode = (text: string): boolean => /^n\d+$/.test(text) && this.#online.has(numberOf(text))
+    const isNode = (text: string): boolean =>
+      /^n\d+$/.test(text) && this.#online.has(numberOf(text))
     const values = replies.map(({ value }) => decodeValue(value))
     const { numbers, nodes } = contentOf(values.at(-1) ?? null, isNode)
     const named = nodes.map((node) => rounded(this.#script.latency.roundTrip(from, numberOf(node))))

@@ -76,7 +76,10 @@ export class Collector {
   /** Whether the latest collection has read the object. */
   readonly #isRead = new Map<number, boolean>()
   readonly #withGaps = new Set<number>()
-  readonly #failures = new Map<string, { readonly first: LoggedFailure; readonly keys: Set<string> }>()
+  readonly #failures = new Map<
+    string,
+    { readonly first: LoggedFailure; readonly keys: Set<string> }
+  >()
   readonly #counts = new CountMap<string>()
 
   /** @param save gets each observation before it counts */
@@ -101,7 +104,8 @@ export class Collector {
       this.#observe({ ...common, rows: [...distinct.values()], isList: false, hasGap: false })
     const lists = reading.answers.filter((answer) => Array.isArray(answer))
     const { rows, hasGap } = this.#newRows(object, lists)
-    if (rows.length > 0 || !this.#isRead.get(object)) this.#observe({ ...common, rows, isList: true, hasGap })
+    if (rows.length > 0 || !this.#isRead.get(object))
+      this.#observe({ ...common, rows, isList: true, hasGap })
   }
 
   /** Counts an observation that is already saved. */

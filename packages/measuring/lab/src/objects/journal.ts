@@ -2,7 +2,15 @@
 //
 //   observations/ID.open.jsonl   The run is under way, or was cut off. The same command continues it.
 //   observations/BEGAN.jsonl     Its results are written. The lab never deletes this file.
-import { appendFileSync, closeSync, existsSync, openSync, readSync, renameSync, truncateSync } from 'node:fs'
+import {
+  appendFileSync,
+  closeSync,
+  existsSync,
+  openSync,
+  readSync,
+  renameSync,
+  truncateSync
+} from 'node:fs'
 import { join } from 'node:path'
 import { CONTENT_HEAP_BYTES, NEEDS_HEAP } from '@halley/clock/files'
 import type { Observation } from './collector.ts'
@@ -50,7 +58,9 @@ export class Journal {
       try {
         return JSON.parse(String(line))
       } catch (cause) {
-        throw new Error(`line ${number} of ${this.#path} is damaged: correct or delete it`, { cause })
+        throw new Error(`line ${number} of ${this.#path} is damaged: correct or delete it`, {
+          cause
+        })
       }
     }
     try {

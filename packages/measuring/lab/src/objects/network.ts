@@ -72,7 +72,9 @@ class Run {
     this.#signal = signal
     this.#collections = [...collectionsOf(settings)]
     this.#lasts = this.#collections.at(-1)?.at ?? 0
-    this.#collector = new Collector(settings.workload.objects, (observation) => journal.add(observation))
+    this.#collector = new Collector(settings.workload.objects, (observation) =>
+      journal.add(observation)
+    )
   }
 
   async execute(): Promise<void> {
@@ -100,11 +102,19 @@ class Run {
       this.#recorder.warn?.(
         `${when} under an earlier command, which was cut off. It lacks the collections of the pause, and lasted ${showDuration(measuredMs)}.`
       )
-    this.#recorder.objects?.({ ...this.#collector.results(this.#hasAllFailures), began, isPartial, isOpen })
+    this.#recorder.objects?.({
+      ...this.#collector.results(this.#hasAllFailures),
+      began,
+      isPartial,
+      isOpen
+    })
   }
 
   get #keys(): string[] {
-    return Array.from({ length: this.#settings.workload.objects }, (_, object) => this.#prefix + object)
+    return Array.from(
+      { length: this.#settings.workload.objects },
+      (_, object) => this.#prefix + object
+    )
   }
 
   /** Takes over from a run that was cut off. @returns when that began, if there is one */
@@ -147,7 +157,8 @@ class Run {
     const elapsedMs = () => Math.floor(steadyMs() - zero)
     const unplanned = (): Collection => {
       const at = elapsedMs()
-      const { isMeasured } = this.#collections.find((one) => one.at >= at) ?? this.#collections.at(-1)!
+      const { isMeasured } =
+        this.#collections.find((one) => one.at >= at) ?? this.#collections.at(-1)!
       return { at, isMeasured }
     }
     const planned = this.#collections.filter(({ at }) => at > skippedMs)
@@ -156,7 +167,9 @@ class Run {
       for (const collection of isContinued ? [unplanned(), ...planned] : planned) {
         for (let at = elapsedMs(); at < collection.at; at = elapsedMs()) {
           this.#recorder.progress(at / this.#lasts)
-          await setTimeout(Math.min(PROGRESS_MS, collection.at - at), undefined, { signal: this.#signal })
+          await setTimeout(Math.min(PROGRESS_MS, collection.at - at), undefined, {
+            signal: this.#signal
+          })
         }
         await this.#collect(collection, this.#signal)
         endedMs = collection.at
@@ -213,7 +226,11 @@ class Run {
 
   async #delete(keys: readonly string[]): Promise<void> {
     let left = 0
-    await eachOf(keys, { atOnce: AT_ONCE }, async (key) => (await this.#network.delete(key)) || left++)
+    await eachOf(
+      keys,
+      { atOnce: AT_ONCE },
+      async (key) => (await this.#network.delete(key)) || left++
+    )
     if (left > 0)
       this.#recorder.warn?.(
         `${left} of the objects ${this.#prefix}* could not be deleted. They expire an hour after the planned end.`

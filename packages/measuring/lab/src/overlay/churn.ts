@@ -35,14 +35,18 @@ export function createChurn(churn: Settings['churn'], nodes: number, prng: Prng)
   const isSteady = churn.start === 'steady' && hasSteadyState(churn, nodes)
   // In a steady state, the start is at a random place in a period that it has hit by chance. What is left
   // is the residual lifetime of renewal theory.
-  const first = (draw: Draw) => (isSteady ? (1 - prng.next()) * draw.lengthBiased(prng) : draw(prng))
+  const first = (draw: Draw) =>
+    isSteady ? (1 - prng.next()) * draw.lengthBiased(prng) : draw(prng)
   return {
     firstSession: () => (session === undefined ? Number.POSITIVE_INFINITY : first(session)),
     session: () => session?.(prng) ?? Number.POSITIVE_INFINITY,
     absence: () => absence?.(prng) ?? 0,
     firstNodes: () => {
       if (session === undefined)
-        return Array.from({ length: nodes }, () => ({ isOnline: true, left: Number.POSITIVE_INFINITY }))
+        return Array.from({ length: nodes }, () => ({
+          isOnline: true,
+          left: Number.POSITIVE_INFINITY
+        }))
       const stay = meanOf(session, prng)
       const away = absence === undefined ? 0 : meanOf(absence, prng)
       return Array.from({ length: Math.round(nodes * (1 + away / stay)) }, (_, node) => {
@@ -69,10 +73,17 @@ function drawsOf({ rate, sessions, absences }: Settings['churn'], nodes: number)
 }
 
 /** Undefined if the distribution is `none`. */
-export function createDraw({ distribution, mean, median, scale, shape = 1 }: Distribution): Draw | undefined {
+export function createDraw({
+  distribution,
+  mean,
+  median,
+  scale,
+  shape = 1
+}: Distribution): Draw | undefined {
   if (distribution === 'none') return undefined
   const standard = STANDARD[distribution](shape)
-  const length = scale ?? (mean === undefined ? (median as number) / standard.median : mean / standard.mean)
+  const length =
+    scale ?? (mean === undefined ? (median as number) / standard.median : mean / standard.mean)
   return Object.assign((prng: Prng) => length * standard.draw(prng), {
     mean: length * standard.mean,
     lengthBiased: (prng: Prng) => length * standard.lengthBiased(prng)
@@ -85,7 +96,10 @@ interface Standard extends Pick<Draw, 'mean' | 'lengthBiased'> {
   draw(prng: Prng): number
 }
 
-const STANDARD: Record<Exclude<Distribution['distribution'], 'none'>, (shape: number) => Standard> = {
+const STANDARD: Record<
+  Exclude<Distribution['distribution'], 'none'>,
+  (shape: number) => Standard
+> = {
   constant: () => ({ mean: 1, median: 1, draw: () => 1, lengthBiased: () => 1 }),
   exponential: () => ({
     mean: 1,
@@ -127,8 +141,8 @@ function drawGamma(shape: number, prng: Prng): number {
 /** Lanczos' approximation, accurate to 15 digits above 0.5. */
 function gamma(value: number): number {
   const terms = [
-    676.5203681218851, -1259.1392167224028, 771.32342877765313, -176.61502916214059, 12.507343278686905,
-    -0.13857109526572012, 9.9843695780195716e-6, 1.5056327351493116e-7
+    676.5203681218851, -1259.1392167224028, 771.32342877765313, -176.61502916214059,
+    12.507343278686905, -0.13857109526572012, 9.9843695780195716e-6, 1.5056327351493116e-7
   ]
   const x = value - 1
   const sum = terms.reduce((total, term, at) => total + term / (x + at + 1), 0.99999999999980993)

@@ -30,7 +30,9 @@ export class Estimates {
   /** The milliseconds that a round trip is expected to take. Infinity if one of the nodes has measured nothing yet. */
   roundTrip(from: number, to: number): number {
     const [one, other] = [this.#vivaldi[from] as Coordinates, this.#vivaldi[to] as Coordinates]
-    return one.samples > 0 && other.samples > 0 ? distance(one.own, other.own) : Number.POSITIVE_INFINITY
+    return one.samples > 0 && other.samples > 0
+      ? distance(one.own, other.own)
+      : Number.POSITIVE_INFINITY
   }
 
   /** The median relative error of a node's estimates, over a sample of other nodes. Undefined if it has no estimates. */
@@ -40,7 +42,8 @@ export class Estimates {
     for (let at = 0; at < others.length; at += step) {
       const other = others[Math.floor(at)]?.node as number
       const [expected, ms] = [this.roundTrip(node, other), truth.roundTrip(node, other)]
-      if (other !== node && Number.isFinite(expected) && ms > 0) errors.push(Math.abs(expected - ms) / ms)
+      if (other !== node && Number.isFinite(expected) && ms > 0)
+        errors.push(Math.abs(expected - ms) / ms)
     }
     return errors.sort((a, b) => a - b)[errors.length >> 1]
   }

@@ -66,10 +66,16 @@ const SUMMARY = /^(?:(?:grand )?totals?|sum|average|mean|median):?$/i
 /** A number, and perhaps a unit. */
 const QUANTITY = /^([^:\p{L}]*\d(?:[eE][-+]?\d+)?) ?(\p{L}*)$/u
 /** Finds the unit in `Times (s)`, `in seconds` and `rtt_s`, but not in `host(s)` or `every 5 seconds`. */
-const UNIT_IN_TITLE = /(?<=(?<!\p{L})[([]|_|\b(?:in|units?|rtts?|latency|delays?|times?)\W{1,3})\p{L}+/giu
+const UNIT_IN_TITLE =
+  /(?<=(?<!\p{L})[([]|_|\b(?:in|units?|rtts?|latency|delays?|times?)\W{1,3})\p{L}+/giu
 
 /** Finds the table in the text of a file. @throws TableError */
-export function tableIn({ head, whole }: DataText, path: string, shape: Shape, log: DataLog): DataTable {
+export function tableIn(
+  { head, whole }: DataText,
+  path: string,
+  shape: Shape,
+  log: DataLog
+): DataTable {
   const start = findStart(head, shape)
   const checkLimits = shape.limit(start)
   const rows = new PackedRows()
@@ -102,7 +108,11 @@ function hasNumber({ cells }: Row): boolean {
 
 /** Two stray quotes, such as ditto marks, make one cell of the rows between them. @throws TableError */
 function checkQuotes({ line, cells }: Row, start: Start): void {
-  if (cells.some((cell) => cell.includes('\n') && cell.split(start.separator).length >= start.cells.length))
+  if (
+    cells.some(
+      (cell) => cell.includes('\n') && cell.split(start.separator).length >= start.cells.length
+    )
+  )
     throw new TableError(line, 'a quote encloses the next row; remove it')
 }
 
@@ -125,7 +135,10 @@ function findStart(text: string, { isHeader, isRow, advice }: Shape): Start {
   // Otherwise the last row of the head shows the separator, because the first lines may be titles.
   const lines = headOf(text)
   const rowIn = (line: string) => findHeader(line, fits, [...SEPARATORS, ' '])
-  const { separator, cells: sample } = rowIn(lines.findLast(rowIn) ?? '') ?? { separator: ' ', cells: [] }
+  const { separator, cells: sample } = rowIn(lines.findLast(rowIn) ?? '') ?? {
+    separator: ' ',
+    cells: []
+  }
   // NumPy writes the header as a comment.
   const commented = findHeader(lines.join('\n').replace(/^# */gm, ''), isHeader, [separator])
   if (commented !== undefined) return commented
@@ -170,7 +183,10 @@ export function columnNamed({ line, cells }: Row, names: readonly string[]): Nam
   const [column, second] =
     names.map((name) => columnsNamed(cells, [name])).find(({ length }) => length > 0) ?? []
   if (column === undefined || second === undefined) return column
-  throw new TableError(line, `'${cells[column.at]}' and '${cells[second.at]}' mean the same; rename one`)
+  throw new TableError(
+    line,
+    `'${cells[column.at]}' and '${cells[second.at]}' mean the same; rename one`
+  )
 }
 
 /** The milliseconds of a unit such as `s` or `hours`. */
@@ -216,7 +232,8 @@ export function isQuantity(cell = ''): boolean {
 export function timeReader({ start }: DataTable, cells: IteratorObject<string>) {
   const numbers = numberColumn(start.separator)
   cells.some(
-    (cell) => /[.,]/.test(cell) && !MISSING.test(cell) && numbers.learn(QUANTITY.exec(cell)?.[1] ?? '')
+    (cell) =>
+      /[.,]/.test(cell) && !MISSING.test(cell) && numbers.learn(QUANTITY.exec(cell)?.[1] ?? '')
   )
   return (cell: string, unitMs: number): number => {
     // Nearly all of the millions of cells of a published matrix are whole numbers.
@@ -232,7 +249,8 @@ export function timeReader({ start }: DataTable, cells: IteratorObject<string>) 
 export function readCell<T>({ line, cells }: Row, at: number, read: (cell: string) => T): T {
   const cell = cells[at] ?? ''
   try {
-    if (FORMULA_ERROR.test(cell)) throw new CellError('is a failed formula; correct it, or remove the row')
+    if (FORMULA_ERROR.test(cell))
+      throw new CellError('is a failed formula; correct it, or remove the row')
     return read(cell)
   } catch (error) {
     if (!(error instanceof CellError)) throw error

@@ -92,7 +92,9 @@ function inflated(file: Buffer, path: string): Buffer {
         ? `unpacks to more than ${DATA_BYTES / 2 ** 20} MiB; use a part of it`
         : `unpacks to more than ${INFLATION.factor} times its size; if you trust it, unpack it with gunzip`
     const why =
-      code === 'ERR_BUFFER_TOO_LARGE' ? tooLarge : `is a damaged or incomplete gzip file: ${message}`
+      code === 'ERR_BUFFER_TOO_LARGE'
+        ? tooLarge
+        : `is a damaged or incomplete gzip file: ${message}`
     throw new DataError(`${path} ${why}`, { cause })
   }
 }

@@ -94,7 +94,8 @@ export class NodeHandle implements Seat {
   transmit(id: number, message: Message<Peer, unknown>, isOneWay: boolean): void {
     checkOptions(message, MESSAGE, 'a message')
     checkLookup(message.lookup)
-    if (isOneWay && message.reply !== undefined) throw new TypeError('send() gets no reply; ask() does')
+    if (isOneWay && message.reply !== undefined)
+      throw new TypeError('send() gets no reply; ask() does')
     if (message.bytes !== undefined) amount(message.bytes, 'bytes')
     if (this.#isActive()) this.#parts.routing.transmit(this.#host, id, message, isOneWay)
   }
@@ -103,8 +104,10 @@ export class NodeHandle implements Seat {
     checkOptions(options, LOOKUP, 'a lookup')
     checkLookup(options.partOf)
     const { objects } = this.#world
-    const object = options.purpose === 'get' || options.purpose === 'put' ? objects.withKey(key) : undefined
-    if (this.#isActive()) this.#parts.routing.start(this.#host, checked(key, 'a key'), options, object)
+    const object =
+      options.purpose === 'get' || options.purpose === 'put' ? objects.withKey(key) : undefined
+    if (this.#isActive())
+      this.#parts.routing.start(this.#host, checked(key, 'a key'), options, object)
   }
 
   schedule(at: number, every: number, run: () => void): () => void {
@@ -126,7 +129,9 @@ export class NodeHandle implements Seat {
   #isActive(): boolean {
     const { isOnline, session, state } = this.#host
     if (session === 0 && state === undefined)
-      throw new Error('a node is offline in its constructor: send messages and set timers in start()')
+      throw new Error(
+        'a node is offline in its constructor: send messages and set timers in start()'
+      )
     return isOnline
   }
 
@@ -168,7 +173,9 @@ export class NodeHandle implements Seat {
 
 function checkOptions(options: object, allowed: readonly string[], what: string): void {
   if (typeof options !== 'object' || options === null)
-    throw new TypeError(`${what} is described by { ${allowed.join(', ')} }, not by ${brief(options)}`)
+    throw new TypeError(
+      `${what} is described by { ${allowed.join(', ')} }, not by ${brief(options)}`
+    )
   for (const name in options)
     if (!allowed.includes(name))
       throw new TypeError(`${what} has no option '${name}'; there are ${allowed.join(', ')}`)

@@ -80,12 +80,15 @@ export class SortedIds implements IdSet {
   nearest(key: number, count: number): number[] {
     if (!(count >= 0)) throw new TypeError(`the number of nearest ids is ${inspect(count)}`)
     const many = Math.min(this.size, Math.floor(count))
-    return many === 0 ? [] : this.#geometry.nearest(this.list, this.size, checked(key, 'a key'), many)
+    return many === 0
+      ? []
+      : this.#geometry.nearest(this.list, this.size, checked(key, 'a key'), many)
   }
 
   between(from: number, to: number): SortedIds {
     const part = new SortedIds(this.#geometry)
-    const [start, end] = from >= 0 && to <= SPACE && from <= to ? [from, to] : [onCircle(from), onCircle(to)]
+    const [start, end] =
+      from >= 0 && to <= SPACE && from <= to ? [from, to] : [onCircle(from), onCircle(to)]
     const [first, last] = [this.rankOf(start), this.rankOf(end)]
     part.list =
       start <= end
@@ -179,13 +182,17 @@ export function readOnly(ids: Ids): Ids {
 }
 
 function refuseChange(): never {
-  throw new TypeError('these ids are read-only; change a copy: [...ids], or a set from network.createIds()')
+  throw new TypeError(
+    'these ids are read-only; change a copy: [...ids], or a set from network.createIds()'
+  )
 }
 
 /** Returns the value if it is an id or a key. A typed array would silently round anything else. */
 export function checked(value: unknown, what: string): number {
   if (isPosition(value)) return value
-  throw new TypeError(`${brief(value)} is not ${what}: ids and keys are whole numbers from 0 to 2^30 - 1`)
+  throw new TypeError(
+    `${brief(value)} is not ${what}: ids and keys are whole numbers from 0 to 2^30 - 1`
+  )
 }
 
 /** Returns the value if it is an array. @param what where it is from, for the error */
@@ -204,7 +211,10 @@ function onCircle(key: number): number {
   return ((key % SPACE) + SPACE) % SPACE
 }
 
-function copyInto<List extends Int32Array | Float64Array>(larger: List, list: ArrayLike<number>): List {
+function copyInto<List extends Int32Array | Float64Array>(
+  larger: List,
+  list: ArrayLike<number>
+): List {
   larger.set(list)
   return larger
 }

@@ -13,8 +13,14 @@ const IS_STATE = anyOf(`${ONLINE}|true|false|yes|no|lost|ended|censored`)
 /** By a column's name: whether one of its cells may change the meaning of the row. */
 const DOUBTS: readonly (readonly [names: RegExp, matters: (cell: string) => boolean])[] = [
   [anyOf(''), (cell) => isQuantity(cell) || isDate(cell) || IS_STATE.test(cell)],
-  [anyOf(`(?:is)?(?:${ONLINE})|state|status|event|eventtype|availability`), (cell) => !IS_ONLINE.test(cell)],
-  [anyOf(`(?:is)?(?:${OFFLINE}|failed|ongoing|truncated|(?:right)?censored)`), (cell) => !IS_NO.test(cell)],
+  [
+    anyOf(`(?:is)?(?:${ONLINE})|state|status|event|eventtype|availability`),
+    (cell) => !IS_ONLINE.test(cell)
+  ],
+  [
+    anyOf(`(?:is)?(?:${OFFLINE}|failed|ongoing|truncated|(?:right)?censored)`),
+    (cell) => !IS_NO.test(cell)
+  ],
   [anyOf('type|kind'), (cell) => IS_NO.test(cell)],
   [anyOf('(?:time|rtt|latency)?units?|(?:start|end|duration)\\d+'), () => true],
   [anyOf('timezone|tz|utcoffset'), (cell) => !/^(?:utc|gmt|z|0)$/i.test(cell)]
@@ -27,7 +33,10 @@ function anyOf(words: string): RegExp {
 }
 
 /** @param used the columns that are read @throws TableError */
-export function checkIgnored({ start, rows }: DataTable, used: readonly (Named | undefined)[]): void {
+export function checkIgnored(
+  { start, rows }: DataTable,
+  used: readonly (Named | undefined)[]
+): void {
   const ignored = start.cells.flatMap((cell, at) => {
     const title = start.isHeader ? cell : ''
     // pandas and R number the rows in a first column without a name.
@@ -43,7 +52,9 @@ export function checkIgnored({ start, rows }: DataTable, used: readonly (Named |
       if (cell === '' || (isMeasure && isQuantity(cell))) continue
       if (!IS_OFFLINE.test(cell) && !matters?.(cell)) continue
       const [column, remedy] =
-        title === '' ? ['has no name', 'name it in a header'] : [`('${title}') is not read`, 'rename it']
+        title === ''
+          ? ['has no name', 'name it in a header']
+          : [`('${title}') is not read`, 'rename it']
       throw new TableError(
         line,
         `column ${at + 1} ${column}, but its '${cell.slice(0, 100)}' may change what the row means; apply the column to the rows and remove it, or ${remedy} if it is only a note`

@@ -47,17 +47,24 @@ export class Judge {
   }
 
   #responsible({ key }: LookupState): number[] {
-    return this.#world.members.nearest(key, this.#endsBefore ? 1 : this.#world.settings.overlay.replicas)
+    return this.#world.members.nearest(
+      key,
+      this.#endsBefore ? 1 : this.#world.settings.overlay.replicas
+    )
   }
 
   /** Whether a node is responsible for the key, or has the object. */
   isAnswer(lookup: LookupState, host: Host): boolean {
     const { object, owner } = lookup
     if (owner !== undefined) return this.#successorsOf(host)[0] === owner
-    if (object === undefined) return lookup.distanceOf(host.id) <= lookup.farthest && host.answersForKeys
+    if (object === undefined)
+      return lookup.distanceOf(host.id) <= lookup.farthest && host.answersForKeys
     if (lookup.purpose === 'put') return false
     const { objects } = this.#world
-    return objects.has(object, host) || this.#successorsOf(host).some((next) => objects.has(object, next))
+    return (
+      objects.has(object, host) ||
+      this.#successorsOf(host).some((next) => objects.has(object, next))
+    )
   }
 
   /** In Chord's space: the first live successors, one for each replica. The requester tries them in order. */
@@ -84,9 +91,12 @@ export class Judge {
     ]
     // The storing node may itself be one of the nearest.
     const own = from.answersForKeys && lookup.found === undefined ? [from.id] : []
-    const near = lookup.byDistance([...new Set([...found, ...own])]).map((id) => this.#world.host(id))
+    const near = lookup
+      .byDistance([...new Set([...found, ...own])])
+      .map((id) => this.#world.host(id))
     // Chord's lookups end before the key, and its objects are at the nodes after it.
-    if (this.#endsBefore && lookup.found === undefined) return [...this.#successorsOf(near[0] ?? from)]
+    if (this.#endsBefore && lookup.found === undefined)
+      return [...this.#successorsOf(near[0] ?? from)]
     return near.slice(0, lookup.found?.length ?? replicas).filter((host) => !host.isAdversary)
   }
 
@@ -98,7 +108,9 @@ export class Judge {
     const isRecursive = mode === 'recursive' || at !== from
     const other = isRecursive ? at : answerer
     const { until } = this.#world.phase.workload
-    const halfTrips = isRecursive ? { answer: 1, arrival: 0, reply: 1 } : { answer: 0, arrival: 1, reply: 2 }
+    const halfTrips = isRecursive
+      ? { answer: 1, arrival: 0, reply: 1 }
+      : { answer: 0, arrival: 1, reply: 2 }
     return other === undefined || other === from
       ? 0
       : (halfTrips[until] * this.#world.roundTrip(from, other)) / 2
@@ -135,7 +147,9 @@ export class Judge {
   /** Records a step for the reply to a protocol's own request, which may be a list of nodes. */
   recordReply(lookup: LookupState, to: Host, ms: number, reply: unknown): void {
     if (this.#world.recorder.step === undefined) return
-    const named = Array.isArray(reply) ? reply.filter((id) => isPosition(id) && this.#world.isTaken(id)) : []
+    const named = Array.isArray(reply)
+      ? reply.filter((id) => isPosition(id) && this.#world.isTaken(id))
+      : []
     const best = Math.min(...lookup.visited.map((id) => lookup.distanceOf(id)))
     const nearer = named.filter((id) => lookup.distanceOf(id) < best)
     this.recordStep(lookup, to, ms, undefined, named.length, nearer.length)
@@ -145,7 +159,8 @@ export class Judge {
   record(lookup: LookupState): void {
     const { recorder, phase, protocol } = this.#world
     const { workload } = phase
-    const isForOne = lookup.found === undefined && (lookup.mode !== 'iterative' || lookup.endsWhenReached)
+    const isForOne =
+      lookup.found === undefined && (lookup.mode !== 'iterative' || lookup.endsWhenReached)
     const holders = lookup.object?.holders.filter((host) => host.isOnline).length
     let found = lookup.hops >= 0 ? 1 : 0
     // If the object is lost, there is nothing to find.
@@ -174,7 +189,8 @@ export class Judge {
     const isRightBy = { any: found > 0, nearest: hasNearest, all: found > 0 && found === wanted }
     const { ms } = lookup
     const ok = isRightBy[workload.success] && ms <= workload.timeout
-    const error = ms > workload.timeout ? 'TIMEOUT' : lookup.requests === 0 ? 'NO_CONTACTS' : 'NOT_FOUND'
+    const error =
+      ms > workload.timeout ? 'TIMEOUT' : lookup.requests === 0 ? 'NO_CONTACTS' : 'NOT_FOUND'
     const row: LookupRow = {
       lookup: lookup.number,
       at: rounded(lookup.startedAt),
@@ -219,12 +235,16 @@ export class Judge {
   #stretch({ from, answerer, ms }: LookupState): { readonly stretch?: number } {
     if (answerer === undefined || answerer === from) return {}
     const straight =
-      this.#world.roundTrip(from, answerer) / (this.#world.phase.workload.until === 'arrival' ? 2 : 1)
+      this.#world.roundTrip(from, answerer) /
+      (this.#world.phase.workload.until === 'arrival' ? 2 : 1)
     return straight > 0 ? { stretch: rounded(ms / straight) } : {}
   }
 
   /** The nodes responsible for the key at this moment, the nearest first. */
-  #findWanted(lookup: LookupState, isForOne: boolean): { readonly id: number; readonly isFound: boolean }[] {
+  #findWanted(
+    lookup: LookupState,
+    isForOne: boolean
+  ): { readonly id: number; readonly isFound: boolean }[] {
     const { object, shortlists, found: declared, key } = lookup
     const { members, settings } = this.#world
     const nearest = (ids: readonly number[]) =>

@@ -27,7 +27,10 @@ export function createLatency(settings: Settings, prng: Prng, log?: DataLog): La
     case 'constant':
       return { place: () => {}, roundTrip: () => roundTrip ?? USUAL_MS }
     case 'uniform':
-      return { place: () => {}, roundTrip: (from, to) => 2 * (roundTrip ?? USUAL_MS) * pairShare(from, to) }
+      return {
+        place: () => {},
+        roundTrip: (from, to) => 2 * (roundTrip ?? USUAL_MS) * pairShare(from, to)
+      }
     case 'plane':
       return onPlane(roundTrip ?? USUAL_MS, prng)
     case 'world': {
@@ -122,7 +125,8 @@ function generateSites(size: number, prng: Prng): Matrix {
 /** The extra delay from TCP retransmissions of lost packets. The first comes after a round trip plus 200 ms, and each later one doubles. */
 export function retransmitDelay(loss: number, roundTrip: number, prng: Prng): number {
   let ms = 0
-  if (loss > 0) for (let timeoutMs = roundTrip + 200; prng.chance(loss); timeoutMs *= 2) ms += timeoutMs
+  if (loss > 0)
+    for (let timeoutMs = roundTrip + 200; prng.chance(loss); timeoutMs *= 2) ms += timeoutMs
   return ms
 }
 

@@ -96,7 +96,13 @@ export class LookupState implements Lookup {
     driver: Driver,
     from: Host,
     key: number,
-    { partOf, purpose = partOf === undefined ? 'maintenance' : 'part', via, state = {}, done }: LookupOptions,
+    {
+      partOf,
+      purpose = partOf === undefined ? 'maintenance' : 'part',
+      via,
+      state = {},
+      done
+    }: LookupOptions,
     object: StoredObject | undefined
   ) {
     const { overlay } = world.settings
@@ -130,7 +136,9 @@ export class LookupState implements Lookup {
 
   /** The judge relies on the key, so a protocol that assigns it gets an error that says what to do instead. */
   set key(_: number) {
-    throw new TypeError('lookup.key cannot be changed; lookUp(key, { partOf: lookup }) seeks another key')
+    throw new TypeError(
+      'lookup.key cannot be changed; lookUp(key, { partOf: lookup }) seeks another key'
+    )
   }
 
   iterate(first: readonly number[]): void {
@@ -167,7 +175,8 @@ export class LookupState implements Lookup {
   /** Adds a candidate to a path, unless another path has it: paths are disjoint. */
   addCandidate(path: Shortlist, id: number, distance: number, depth: number): boolean {
     const { shortlists } = this
-    if (shortlists.length > 1) for (const other of shortlists) if (other.has(id, distance)) return false
+    if (shortlists.length > 1)
+      for (const other of shortlists) if (other.has(id, distance)) return false
     return path.add(id, distance, depth)
   }
 }

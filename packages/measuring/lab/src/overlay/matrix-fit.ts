@@ -23,7 +23,9 @@ export function matrixFor({ latency, overlay }: Settings, log: DataLog = {}): Ma
   const [isLong, isShort] = [medianMs > PLAUSIBLE_MS.most, medianMs < PLAUSIBLE_MS.least]
   if (!isUnitNamed && isLong) {
     const remedy = format === 'mking' ? 'uking' : `king, or ${nameUnit('µs')}`
-    throw new DataError(`${found}. Its numbers are probably microseconds: write latency.format: ${remedy}.`)
+    throw new DataError(
+      `${found}. Its numbers are probably microseconds: write latency.format: ${remedy}.`
+    )
   }
   if (!isUnitNamed && isShort && format !== 'table') {
     const remedy = format === 'uking' ? 'write latency.format: mking' : 'leave latency.format out'
@@ -39,14 +41,23 @@ export function matrixFor({ latency, overlay }: Settings, log: DataLog = {}): Ma
 }
 
 /** Cache of the last file. Reading King's three million cells takes longer than most runs. */
-let last: { key: string; matrix: MeasuredMatrix; warnings: string[]; summaries: DataSummary[] } | undefined
+let last:
+  | { key: string; matrix: MeasuredMatrix; warnings: string[]; summaries: DataSummary[] }
+  | undefined
 
-function readOnce(file: string, format: Parameters<typeof readMatrix>[2], log: DataLog): MeasuredMatrix {
+function readOnce(
+  file: string,
+  format: Parameters<typeof readMatrix>[2],
+  log: DataLog
+): MeasuredMatrix {
   const key = `${sha256(readWholeSync(file, DATA_BYTES))} ${format} ${file}`
   if (last?.key !== key) {
     const warnings: string[] = []
     const summaries: DataSummary[] = []
-    const kept: DataLog = { warn: (text) => warnings.push(text), read: (one) => summaries.push(one) }
+    const kept: DataLog = {
+      warn: (text) => warnings.push(text),
+      read: (one) => summaries.push(one)
+    }
     last = { key, matrix: readMatrix(file, kept, format), warnings, summaries }
   }
   for (const text of last.warnings) log.warn?.(text)

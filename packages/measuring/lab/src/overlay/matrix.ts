@@ -82,7 +82,9 @@ function hostCounter(start: Start): (row: Row) => void {
     throw new TableError(line, `the row has ${cells.length} cells; allowed are ${MAX_HOSTS} hosts`)
   const isPairs = SHAPE.isHeader(cells) || widthOf(start) === 3
   const columns = isPairs
-    ? [FROM, TO].map((names, at) => (SHAPE.isHeader(cells) ? (columnNamed(start, names) as Named).at : at))
+    ? [FROM, TO].map((names, at) =>
+        SHAPE.isHeader(cells) ? (columnNamed(start, names) as Named).at : at
+      )
     : []
   const hosts = new Set<string>()
   let rows = 0
@@ -102,13 +104,20 @@ function widthOf({ cells }: Row): number {
 }
 
 /** The two directions of a pair are averaged. Missing values get the row's median. @throws DataError */
-export function readMatrix(path: string, log: DataLog = {}, format: Format = 'table'): MeasuredMatrix {
+export function readMatrix(
+  path: string,
+  log: DataLog = {},
+  format: Format = 'table'
+): MeasuredMatrix {
   const found = readMeasured(path, log, format)
   const { size, rtt: measured, isUnitNamed } = found
   const anyMs = measured.find((ms) => ms > 0)
   if (anyMs === undefined) throw new DataError(`${path} has no round trips`)
   const between = (from: number, to: number): number => {
-    const [there, back] = [measured[from * size + to] as number, measured[to * size + from] as number]
+    const [there, back] = [
+      measured[from * size + to] as number,
+      measured[to * size + from] as number
+    ]
     return there > 0 && back > 0 ? (there + back) / 2 : there + back
   }
   const rtt = new Float32Array(size * size)
@@ -146,7 +155,10 @@ function readMeasured(path: string, log: DataLog, format: Format): Measured {
   }
   return readDataText(path, advise, (text) => {
     if (isTopology) {
-      const found = readTopology(linesOf(text.whole()), UNIT_MS[format], { hosts: MAX_HOSTS, ms: MAX_MS })
+      const found = readTopology(linesOf(text.whole()), UNIT_MS[format], {
+        hosts: MAX_HOSTS,
+        ms: MAX_MS
+      })
       return { ...found, layout: 'a topology', isUnitNamed: false }
     }
     const table = tableIn(text, path, SHAPE, log)
@@ -180,7 +192,9 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
   const { start } = table
   if (SHAPE.isHeader(start.cells)) return undefined
   const height = table.rows.length + (start.isHeader ? 1 : 0)
-  const width = table.rows.values().reduce((most, row) => Math.max(most, widthOf(row)), widthOf(start))
+  const width = table.rows
+    .values()
+    .reduce((most, row) => Math.max(most, widthOf(row)), widthOf(start))
   if (width === 3 && table.rows.length > 3) return undefined
   const below = () => table.rows.values().drop(start.isHeader ? 0 : 1)
   const [corner = '', ...above] = start.cells.slice(0, width).map(hostOf)
@@ -198,7 +212,8 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
       'this row may hold names or round trips; write host in the top left cell, or 0 on the diagonal'
     )
   const rows = () => (hasBothNames ? below() : table.rows.values())
-  const hasNamesBeside = !start.isHeader && rows().every(({ cells }) => cells[0] === '' || !isTime(cells[0]))
+  const hasNamesBeside =
+    !start.isHeader && rows().every(({ cells }) => cells[0] === '' || !isTime(cells[0]))
   const left = hasBothNames || hasNamesBeside ? 1 : 0
   const size = hasBothNames ? height - 1 : table.rows.length
   const trips = () => rows().map(({ cells }) => cells.slice(left))
@@ -214,7 +229,9 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
   if (!isSquare) {
     const lacking = start.isHeader ? above.find((name) => !beside.includes(name)) : undefined
     const hint =
-      lacking !== undefined && beside.some((name) => rowOf.has(name)) ? `, and none for '${lacking}'` : ''
+      lacking !== undefined && beside.some((name) => rowOf.has(name))
+        ? `, and none for '${lacking}'`
+        : ''
     throw new TableError(
       start.line,
       `the table has ${width} columns and ${counted(size, 'row')}${hint}; ${SHAPE.advice}`
@@ -226,9 +243,14 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
     trips().every((row, at) => !row.slice(0, at).some(Boolean)) ||
     trips().every((row, at) => !row.slice(at + 1).some(Boolean))
   if (isHalf && !hasZeroDiagonal && !hasBothNames)
-    throw new TableError(start.line, 'half a matrix needs 0 on its diagonal, or the names of its hosts')
+    throw new TableError(
+      start.line,
+      'half a matrix needs 0 on its diagonal, or the names of its hosts'
+    )
 
-  const unitMs = hasBothNames ? unitOf(/\p{L}*(?=\W*$)/u.exec(corner.slice(-50))?.[0] ?? '') : undefined
+  const unitMs = hasBothNames
+    ? unitOf(/\p{L}*(?=\W*$)/u.exec(corner.slice(-50))?.[0] ?? '')
+    : undefined
   const { read, unit } = tripReader(
     table,
     format,
@@ -287,7 +309,10 @@ function pairColumnsOf({ start }: DataTable): readonly [Named, Named, Named] {
   if (from !== undefined && to !== undefined && time !== undefined) return [from, to, time]
   // The table has three columns, so the other two are the hosts.
   if (time?.at === 2) return [{ at: 0 }, { at: 1 }, time]
-  throw new TableError(start.line, `'${start.cells.join(' ')}' is no pair and no header; ${SHAPE.advice}`)
+  throw new TableError(
+    start.line,
+    `'${start.cells.join(' ')}' is no pair and no header; ${SHAPE.advice}`
+  )
 }
 
 /**
@@ -303,7 +328,8 @@ function tripReader(
 ) {
   if (unitMs === undefined)
     checkTitles(table, UNIT_MS[format], 'from,to,rtt (s) or the top left cell rtt (s)')
-  else if (unitMs > 1_000) throw new TableError(table.start.line, 'name the round trips rtt, in s, ms or µs')
+  else if (unitMs > 1_000)
+    throw new TableError(table.start.line, 'name the round trips rtt, in s, ms or µs')
   const readTime = timeReader(table, cells)
   const unit = { isNamed: unitMs !== undefined }
   const read = (cell: string): number => {

@@ -114,12 +114,16 @@ export class Membership {
     const { overlay, nat, adversaries } = world.settings
     const nodes = this.#nodes
     const node = world.hosts.length
-    const even = overlay.ids === 'even' && node < nodes ? Math.floor((node * SPACE) / nodes) : undefined
+    const even =
+      overlay.ids === 'even' && node < nodes ? Math.floor((node * SPACE) / nodes) : undefined
     let id = beside ?? even ?? ids.below(SPACE)
     while (world.isTaken(id)) id = ids.below(SPACE)
     const isBehindNat = beside === undefined && ids.chance(nat.share)
     const isAdversary = beside !== undefined || ids.chance(adversaries.share)
-    id = checked(world.protocol.chooseId(id, isAdversary, this.#network), 'an id, but chooseId() returned it')
+    id = checked(
+      world.protocol.chooseId(id, isAdversary, this.#network),
+      'an id, but chooseId() returned it'
+    )
     while (world.isTaken(id)) id = (id + 1) % SPACE
     const host = world.add(id, isBehindNat, isAdversary)
     host.state = this.#createPeer(host)

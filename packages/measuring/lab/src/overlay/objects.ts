@@ -46,7 +46,9 @@ export class Objects {
   }
 
   has({ holders, cached }: StoredObject, host: Host): boolean {
-    return holders.includes(host) || (cached.get(host) ?? Number.NEGATIVE_INFINITY) > this.#clock.now
+    return (
+      holders.includes(host) || (cached.get(host) ?? Number.NEGATIVE_INFINITY) > this.#clock.now
+    )
   }
 
   heldBy(host: Host): StoredObject[] {

@@ -49,8 +49,10 @@ export function readTopology(
     if (node !== null && rtt === undefined) hosts.getOrInsert(Number(node[1]), hosts.size)
     else if (hosts.size > 0) throw refusal('is no pair with its delay, such as 1,2 40')
     // The other lines of the head set up p2psim.
-    else if (/^topology\s+(?!E2E(?:Asym)?Graph\b)\S/.test(text)) throw refusal('is no topology E2EGraph')
-    if (hosts.size > limits.hosts) throw refusal(`is one host too many; allowed are ${limits.hosts}`)
+    else if (/^topology\s+(?!E2E(?:Asym)?Graph\b)\S/.test(text))
+      throw refusal('is no topology E2EGraph')
+    if (hosts.size > limits.hosts)
+      throw refusal(`is one host too many; allowed are ${limits.hosts}`)
   }
   if (rtt === undefined) throw new TableError(1, 'no lines such as node 1 and 1,2 40 follow')
   return { size: hosts.size, rtt }

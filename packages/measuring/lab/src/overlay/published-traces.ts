@@ -18,9 +18,11 @@ export const PUBLISHED_TRACES: Readonly<
 
 /** How a line of each format looks. These patterns only improve the message of a refusal. */
 const LOOKS: Readonly<Record<PublishedFormat, (words: readonly string[]) => boolean>> = {
-  avt: ([, count, ...times]) => times.length > 0 && times.length === 2 * Number(count) && times.every(isTime),
+  avt: ([, count, ...times]) =>
+    times.length > 0 && times.length === 2 * Number(count) && times.every(isTime),
   evt: ([time = '', , state = '']) => isTime(time) && /^(?:up|down)$/i.test(state),
-  fta: (words) => words.length >= 9 && /^[01]$/.test(words.at(-4) ?? '') && words.slice(-3, -1).every(isTime)
+  fta: (words) =>
+    words.length >= 9 && /^[01]$/.test(words.at(-4) ?? '') && words.slice(-3, -1).every(isTime)
 }
 
 /** The format that most of these lines seem to have. */
@@ -65,7 +67,10 @@ function readAvt(whole: string): Stay[] {
   for (const { line, text } of linesOf(whole)) {
     const [node = '', stated = '', ...times] = wordsOf(text)
     if (!/^\d+$/.test(stated))
-      throw misfit({ line, text }, 'a node, its number of sessions and their times, with spaces between them')
+      throw misfit(
+        { line, text },
+        'a node, its number of sessions and their times, with spaces between them'
+      )
     if (times.length !== 2 * Number(stated))
       throw new TableError(
         line,
@@ -99,7 +104,10 @@ function readEvt(whole: string): Stay[] {
     for (const [rank, { line, at, isUp }] of own.entries()) {
       if (isUp !== (rank % 2 === 0)) {
         const fault = isUp ? 'comes up while it is up' : 'goes down while it is not up'
-        throw new TableError(line, `'${node.slice(0, 100)}' ${fault}; an event is missing or repeated`)
+        throw new TableError(
+          line,
+          `'${node.slice(0, 100)}' ${fault}; an event is missing or repeated`
+        )
       }
       if (isUp) stays.push({ node, from: at, to: own[rank + 1]?.at ?? Infinity })
     }
@@ -133,19 +141,30 @@ function readFta(whole: string, doubt: (text: string) => void): Stay[] {
     if (FTA_COLUMNS.some((name) => cells[0]?.toLowerCase() === name)) {
       columns = cells.map((name) => name.toLowerCase().replace('event_end_time', 'event_stop_time'))
       if (columns.toSorted().join() === FTA_COLUMNS.toSorted().join()) continue
-      throw new TableError(line, `the columns are not those of event_trace.tab: ${FTA_COLUMNS.join(', ')}`)
+      throw new TableError(
+        line,
+        `the columns are not those of event_trace.tab: ${FTA_COLUMNS.join(', ')}`
+      )
     }
     if (cells.length !== columns.length)
-      throw misfit({ line, text }, `a row of event_trace.tab, with 9 cells, but has ${cells.length}`)
+      throw misfit(
+        { line, text },
+        `a row of event_trace.tab, with 9 cells, but has ${cells.length}`
+      )
     const row = Object.fromEntries(columns.map((name, at) => [name, cells[at]])) as FtaRow
     const { event_type: type, event_start_time: start, event_stop_time: stop } = row
     if (type !== '0' && type !== '1')
-      throw new TableError(line, `the event_type '${type.slice(0, 100)}' is neither 0 (down) nor 1 (up)`)
+      throw new TableError(
+        line,
+        `the event_type '${type.slice(0, 100)}' is neither 0 (down) nor 1 (up)`
+      )
     if (!/^\d+$/.test(row.node_id))
       throw new TableError(line, `the node_id '${row.node_id.slice(0, 100)}' is no number`)
     count(line)
     const isOpen = /^(?:null|\\N)$/i.test(stop)
-    const { from, to } = isOpen ? { from: timeIn(start, line), to: Infinity } : spanIn(start, stop, line)
+    const { from, to } = isOpen
+      ? { from: timeIn(start, line), to: Infinity }
+      : spanIn(start, stop, line)
     const machine = `${row.platform_id} ${row.node_id}`
     const kind = type === '1' ? 'up' : 'down'
     machines.add(machine)
@@ -154,11 +173,15 @@ function readFta(whole: string, doubt: (text: string) => void): Stay[] {
       .push({ at: from, kind, step: 1 }, { at: to, kind, step: -1 })
   }
   if (changes.size > machines.size)
-    doubt(`${counted(machines.size, 'machine')} have ${changes.size} components, and each counts as a node.`)
+    doubt(
+      `${counted(machines.size, 'machine')} have ${changes.size} components, and each counts as a node.`
+    )
   const uptimes = [...changes].map(([node, own]) => uptimesOf(node, own))
   const never = uptimes.filter(({ length }) => length === 0).length
   if (never > MAX_MISSING * changes.size)
-    doubt(`${never} of the ${changes.size} nodes are left out, because no row of event_type 1 has them up.`)
+    doubt(
+      `${never} of the ${changes.size} nodes are left out, because no row of event_type 1 has them up.`
+    )
   return uptimes.flat()
 }
 

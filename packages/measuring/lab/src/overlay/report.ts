@@ -95,7 +95,13 @@ export class Report {
       id: hex(host.id),
       ms: rounded(to - from),
       ...(observe.from !== 'nobody' && {
-        seen: observedSessions({ from, to }, measured, host.isBehindNat, observe, world.random.observer)
+        seen: observedSessions(
+          { from, to },
+          measured,
+          host.isBehindNat,
+          observe,
+          world.random.observer
+        )
       }),
       ...(peer instanceof Kademlia && hasTable(host) && { near: this.#countNear(peer) }),
       ...more,
@@ -115,9 +121,15 @@ export class Report {
     const bucketOf = (id: number): number => {
       const bucket = peer.bucketOf(id)
       if (Number.isInteger(bucket) && bucket >= 0 && bucket < MAX_BUCKETS) return bucket
-      throw new RangeError(`bucketOf() returned ${brief(bucket)}, not a whole number below ${MAX_BUCKETS}`)
+      throw new RangeError(
+        `bucketOf() returned ${brief(bucket)}, not a whole number below ${MAX_BUCKETS}`
+      )
     }
-    return countByBucket(peer.contacts, bucketOf, (id) => !this.#world.host(id, 'a contact').isOnline)
+    return countByBucket(
+      peer.contacts,
+      bucketOf,
+      (id) => !this.#world.host(id, 'a contact').isOnline
+    )
   }
 
   /** How many of the nodes nearest to this one it knows. */

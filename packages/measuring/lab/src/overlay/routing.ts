@@ -40,7 +40,13 @@ export class Routing implements Driver {
     this.#hasPreference = world.protocol.prototype.prefer !== Peer.prototype.prefer
   }
 
-  start(from: Host, key: number, options: LookupOptions, object?: StoredObject, isMeasured = false): void {
+  start(
+    from: Host,
+    key: number,
+    options: LookupOptions,
+    object?: StoredObject,
+    isMeasured = false
+  ): void {
     const { world } = this
     const lookup = new LookupState(world, this, from, key, options, object)
     if (isMeasured) {
@@ -73,7 +79,12 @@ export class Routing implements Driver {
   }
 
   #giveUp(lookup: LookupState): void {
-    if (!this.#hasEndedOwn && lookup.mode === 'own' && lookup.unfinished === 0 && lookup.from.isOnline)
+    if (
+      !this.#hasEndedOwn &&
+      lookup.mode === 'own' &&
+      lookup.unfinished === 0 &&
+      lookup.from.isOnline
+    )
       throw new Error(
         `a ${lookup.purpose} never ended: route() has to lead to lookup.iterate(), lookup.forward() or lookup.end()`
       )
@@ -128,8 +139,12 @@ export class Routing implements Driver {
     const { at, lifetime } = world.settings.cache
     if (at === 'none' || lookup.hops < 0) return
     const { origin, visited } = lookup
-    const others = lookup.byDistance(visited.filter((id) => !world.objects.has(object, world.host(id))))
-    for (const id of { asker: [origin], nearest: others.slice(0, 1), path: [origin, ...others] }[at])
+    const others = lookup.byDistance(
+      visited.filter((id) => !world.objects.has(object, world.host(id)))
+    )
+    for (const id of { asker: [origin], nearest: others.slice(0, 1), path: [origin, ...others] }[
+      at
+    ])
       world.objects.cache(object, world.host(id), lifetime)
   }
 
@@ -180,7 +195,9 @@ export class Routing implements Driver {
   #take(lookup: LookupState, mode: LookupState['mode']): boolean {
     if (!lookup.isRunning) return false
     if (lookup.mode !== 'own')
-      throw new Error('a lookup can iterate() or forward() only once; lookUp(key, { partOf }) starts another')
+      throw new Error(
+        'a lookup can iterate() or forward() only once; lookUp(key, { partOf }) starts another'
+      )
     lookup.mode = mode
     if (lookup.isRequest) this.modes.add(mode)
     return true
@@ -238,7 +255,10 @@ export class Routing implements Driver {
       if (!Number.isInteger(lookup[name]) || lookup[name] < 1)
         throw new RangeError(`lookup.${name} is ${brief(lookup[name])}, not a whole number from 1`)
     const { k, answers, replicas, siblings } = this.world.settings.overlay
-    const max = Math.max(CANDIDATES, 2 * Math.max(answers, replicas, siblings, width > k ? width : 0))
+    const max = Math.max(
+      CANDIDATES,
+      2 * Math.max(answers, replicas, siblings, width > k ? width : 0)
+    )
     const shortlists: Shortlist[] = []
     while (shortlists.length < paths) shortlists.push(new Shortlist(max))
     lookup.shortlists = shortlists
@@ -297,9 +317,14 @@ export class Routing implements Driver {
     // The most requests in flight are α. But `loose` and `first` (../experiment/settings.ts) add one for each new node, up to α more.
     const more = path.running + Math.min(added, alpha)
     const max =
-      parallel === 'loose' ? Math.max(alpha, more) : parallel === 'first' && path.running > 0 ? more : alpha
+      parallel === 'loose'
+        ? Math.max(alpha, more)
+        : parallel === 'first' && path.running > 0
+          ? more
+          : alpha
     if (!path.isOpen || !lookup.isRunning) return
-    if (end === 'together' && Shortlist.areSettled(lookup.shortlists, width)) return this.#finish(lookup)
+    if (end === 'together' && Shortlist.areSettled(lookup.shortlists, width))
+      return this.#finish(lookup)
     if (parallel === 'rounds' && path.running > 0) return
     if (!path.isSettled(width)) {
       while (path.running < max) {
@@ -345,7 +370,10 @@ export class Routing implements Driver {
   }
 
   /** Runs a message at its receiver, and returns the reply. */
-  onOwnAnswer({ lookup, from, to, depth, sentAt, isOneWay }: OwnRequest, run: () => unknown): unknown {
+  onOwnAnswer(
+    { lookup, from, to, depth, sentAt, isOneWay }: OwnRequest,
+    run: () => unknown
+  ): unknown {
     const at = isOneWay ? to : from
     if (lookup?.isRunning !== true || !at.isOnline) return run()
     const ms = this.world.now - sentAt
@@ -413,7 +441,13 @@ class OwnRequest extends Request {
   readonly #message: Message<Peer, unknown>
   readonly #routing: Routing
 
-  constructor(routing: Routing, from: Host, id: number, message: Message<Peer, unknown>, isOneWay: boolean) {
+  constructor(
+    routing: Routing,
+    from: Host,
+    id: number,
+    message: Message<Peer, unknown>,
+    isOneWay: boolean
+  ) {
     super(routing.world, from, id)
     this.#routing = routing
     this.#message = message

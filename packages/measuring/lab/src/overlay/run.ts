@@ -17,7 +17,8 @@ export const runOverlay: Runner = async (settings, seed, recorder, signal) => {
   const simulation = new Simulation(simulated, settings, seed, recorder)
   let done = 0
   const batch = (): void => {
-    for (const end = steadyMs() + BATCH_MS; done < 1 && steadyMs() < end;) done = simulation.advance(EVENTS)
+    for (const end = steadyMs() + BATCH_MS; done < 1 && steadyMs() < end;)
+      done = simulation.advance(EVENTS)
   }
   while (done < 1) {
     signal.throwIfAborted()

@@ -5,7 +5,9 @@ import { BITS, clockwise, firstFrom, SPACE, type Space } from './space.ts'
 /** Undefined for a user's distance function. */
 export function sharesIn(space: Space, list: Int32Array, count: number): Float64Array | undefined {
   if (typeof space === 'function') return undefined
-  return space === 'xor' ? sharesByXor(list, count) : sharesOnCircle(list, count, space === 'circle')
+  return space === 'xor'
+    ? sharesByXor(list, count)
+    : sharesOnCircle(list, count, space === 'circle')
 }
 
 /**

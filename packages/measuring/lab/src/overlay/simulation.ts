@@ -45,7 +45,9 @@ export class Simulation {
       const peer = new protocol(new NodeHandle(host, parts))
       const misplaced = STATIC_MEMBERS.find((name) => name in peer)
       if (misplaced !== undefined)
-        throw new TypeError(`${misplaced} belongs to the class, not to a node: write \`static ${misplaced}\``)
+        throw new TypeError(
+          `${misplaced} belongs to the class, not to a node: write \`static ${misplaced}\``
+        )
       if (peer.contacts instanceof SortedIds && peer.id === host.id) return peer
       throw new TypeError('the fields `id` and `contacts` belong to Peer: give yours other names')
     }
@@ -62,7 +64,10 @@ export class Simulation {
     const { world } = this
     for (let done = 0; done < count; done++) if (this.#steps.next().done) return 1
     this.#checkForFlood()
-    return Math.min(0.999, Math.max(0, (world.now - this.#beginsAt) / (world.endsAt - this.#beginsAt)))
+    return Math.min(
+      0.999,
+      Math.max(0, (world.now - this.#beginsAt) / (world.endsAt - this.#beginsAt))
+    )
   }
 
   *#run(membership: Membership, report: Report): Generator<void> {
@@ -87,7 +92,9 @@ export class Simulation {
     }
     while (this.#fireNext()) yield
     if (membership.isClosed)
-      world.recorder.warn?.('No new node has become a member: a protocol’s join() has to call joined().')
+      world.recorder.warn?.(
+        'No new node has become a member: a protocol’s join() has to call joined().'
+      )
     yield* report.finish()
   }
 
@@ -97,7 +104,8 @@ export class Simulation {
     const before = world.now
     const event = world.queue.next()
     this.#stalled = world.now === before ? this.#stalled + 1 : 0
-    if (event === undefined || (world.now >= world.endsAt && routing.measuredInFlight <= 0)) return false
+    if (event === undefined || (world.now >= world.endsAt && routing.measuredInFlight <= 0))
+      return false
     event.fire()
     return true
   }

@@ -69,7 +69,10 @@ export function geometryOf(space: Space): Geometry {
       throw new TypeError(`space() returned ${value}; a distance is a number from 0`)
     return value
   }
-  return { distance, nearest: (list, size, key, count) => nearestByScan(list, size, key, count, distance) }
+  return {
+    distance,
+    nearest: (list, size, key, count) => nearestByScan(list, size, key, count, distance)
+  }
 }
 
 function nearestByXor(list: Int32Array, size: number, key: number, count: number): number[] {
@@ -105,7 +108,8 @@ function nearestByXor(list: Int32Array, size: number, key: number, count: number
 function lastBefore(list: Int32Array, size: number, key: number, count: number): number[] {
   const found = new Array<number>(count)
   const last = firstFrom(list, size, key + 1) - 1
-  for (let taken = 0; taken < count; taken++) found[taken] = list[(last - taken + size) % size] as number
+  for (let taken = 0; taken < count; taken++)
+    found[taken] = list[(last - taken + size) % size] as number
   return found
 }
 
@@ -140,7 +144,13 @@ function nearestOnCircle(list: Int32Array, size: number, key: number, count: num
 }
 
 /** For a user's distance function, about which nothing is known: looks at every position. */
-function nearestByScan(list: Int32Array, size: number, key: number, count: number, of: Distance): number[] {
+function nearestByScan(
+  list: Int32Array,
+  size: number,
+  key: number,
+  count: number,
+  of: Distance
+): number[] {
   const found: number[] = []
   const distances: number[] = []
   for (const id of list.subarray(0, size)) {

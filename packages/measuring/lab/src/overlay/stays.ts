@@ -30,6 +30,7 @@ export function isRounded(cell: string, ms: number): boolean {
 export function rowCounter(): (line: number) => void {
   let rows = 0
   return (line) => {
-    if (++rows * ROW_HEAP_BYTES > CONTENT_HEAP_BYTES) throw new TableError(line, `the trace ${NEEDS_HEAP}`)
+    if (++rows * ROW_HEAP_BYTES > CONTENT_HEAP_BYTES)
+      throw new TableError(line, `the trace ${NEEDS_HEAP}`)
   }
 }

@@ -86,7 +86,9 @@ export function sessionsFor(
 function misfitOf(path: string, trace: Trace, levels: readonly Level[], measured: Session) {
   const run = `the run lasts ${showDuration(measured.to)}`
   const unit = 'Check that its times are seconds; a table can name another unit, as in start (ms).'
-  if (!levels.some(({ from, to, nodes }) => nodes > 0 && from < measured.to && to > measured.from)) {
+  if (
+    !levels.some(({ from, to, nodes }) => nodes > 0 && from < measured.to && to > measured.from)
+  ) {
     const first = levels.find(({ nodes }) => nodes > 0)
     const text =
       first === undefined
@@ -140,13 +142,17 @@ function endsOf(trace: Trace): number[] {
 /** The trace without its first `ms`, and without the nodes that are gone by then. */
 function skipped(trace: Trace, ms: number): Session[][] {
   const moved = ({ from, to }: Session) => ({ from: Math.max(0, from - ms), to: to - ms })
-  return trace.map((all) => all.filter(({ to }) => to > ms).map(moved)).filter(({ length }) => length > 0)
+  return trace
+    .map((all) => all.filter(({ to }) => to > ms).map(moved))
+    .filter(({ length }) => length > 0)
 }
 
 /** If the node is online at `until`, it is so from the start. */
 function advanced(sessions: Session[], until: number): Session[] {
   const [current, ...later] = sessions.filter(({ to }) => to > until)
-  return current === undefined || current.from > until ? sessions : [{ from: 0, to: current.to }, ...later]
+  return current === undefined || current.from > until
+    ? sessions
+    : [{ from: 0, to: current.to }, ...later]
 }
 
 /** In order of time, from 0 to infinity. */

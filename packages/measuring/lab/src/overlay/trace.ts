@@ -72,7 +72,8 @@ const DURATION = ['duration']
 const STATE = /^(?:|open|ended|lost|closed|up|online|available)$/
 
 const SHAPE: Shape = {
-  isHeader: (cells) => [START, [...END, ...DURATION]].every((names) => columnsNamed(cells, names).length > 0),
+  isHeader: (cells) =>
+    [START, [...END, ...DURATION]].every((names) => columnsNamed(cells, names).length > 0),
   isRow: ([, start = '']) => isQuantity(start) || isDate(start),
   advice: 'name the columns node, start, and end or duration, with units as in start (min)',
   limit() {
@@ -95,19 +96,28 @@ export function readTrace(
   }
   return readDataText(path, advise, (text) => {
     const { periods, hasDates, source, doubts } =
-      format === 'table' ? fromTable(tableIn(text, path, SHAPE, { warn })) : fromLines(text.whole(), format)
+      format === 'table'
+        ? fromTable(tableIn(text, path, SHAPE, { warn }))
+        : fromLines(text.whole(), format)
     // A crawler that has seen a node only once records a session of no length.
     const lasting = periods.filter(({ from, to }) => to > from)
     if (lasting.length === 0) throw new TableError(1, 'no session has a length')
     // Dates and Unix times count from the first session.
-    const earliest = lasting.reduce((least, { from }) => Math.min(least, from), Number.POSITIVE_INFINITY)
+    const earliest = lasting.reduce(
+      (least, { from }) => Math.min(least, from),
+      Number.POSITIVE_INFINITY
+    )
     const zero = hasDates || earliest > ABSOLUTE_MS ? earliest : 0
     const byNode = Map.groupBy(lasting, ({ node }) => node)
     const sessions = Array.from(byNode.values(), (own) =>
       merged(own).map(({ from, to }) => ({ from: from - zero, to: to - zero }))
     )
-    read?.({ of: 'churn', text: `${summaryOf(sessions, periods.length - lasting.length)}; ${source}` })
-    for (const doubt of [...doubts, ...doubtsOf(periods, byNode)]) warn?.(`In the trace ${path}, ${doubt}`)
+    read?.({
+      of: 'churn',
+      text: `${summaryOf(sessions, periods.length - lasting.length)}; ${source}`
+    })
+    for (const doubt of [...doubts, ...doubtsOf(periods, byNode)])
+      warn?.(`In the trace ${path}, ${doubt}`)
     return sessions
   })
 }
@@ -116,7 +126,12 @@ export function readTrace(
 function fromLines(text: string, format: PublishedFormat): Reading {
   const doubts: string[] = []
   const stays = PUBLISHED_TRACES[format](text, (doubt) => doubts.push(doubt))
-  const periods = stays.map((stay) => ({ ...stay, seenUntil: stay.to, isLost: false, isStartKnown: true }))
+  const periods = stays.map((stay) => ({
+    ...stay,
+    seenUntil: stay.to,
+    isLost: false,
+    isStartKnown: true
+  }))
   return { periods, hasDates: false, source: `read as ${format}`, doubts }
 }
 
@@ -148,7 +163,8 @@ function columnsOf({ start: first }: DataTable): Columns {
       first.line,
       `'${first.cells.join(' ')}' is no session and no header; ${SHAPE.advice}`
     )
-  const isUnitMissing = end.unitMs === undefined ? start.unitMs !== undefined : until && !start.unitMs
+  const isUnitMissing =
+    end.unitMs === undefined ? start.unitMs !== undefined : until && !start.unitMs
   if (isUnitMissing)
     throw new TableError(
       first.line,
@@ -165,7 +181,8 @@ function columnsOf({ start: first }: DataTable): Columns {
 /** @throws TableError */
 function periodsOf(table: DataTable, columns: Columns, hasDates: boolean): Period[] {
   const { node, start, end, isDuration, state, censored, startKnown } = columns
-  const times = () => table.rows.values().flatMap(({ cells }) => [cells[start.at] ?? '', cells[end.at] ?? ''])
+  const times = () =>
+    table.rows.values().flatMap(({ cells }) => [cells[start.at] ?? '', cells[end.at] ?? ''])
   const readNumber = timeReader(table, times())
   const dates = dateColumn()
   if (hasDates) times().some(dates.learn)
@@ -173,17 +190,20 @@ function periodsOf(table: DataTable, columns: Columns, hasDates: boolean): Perio
   const readerOf = ({ unitMs }: Named, isDated: boolean) => {
     if (!isDated && unitMs === undefined) checkTitles(table, 1_000, 'node,start (min),end (min)')
     return (cell: string): number => {
-      if (!isDated && isDate(cell)) throw new CellError('is a date among numbers; use one or the other')
+      if (!isDated && isDate(cell))
+        throw new CellError('is a date among numbers; use one or the other')
       const ms = isDated ? dates.read(cell) : readNumber(cell, unitMs ?? 1_000)
       if (ms < 0) throw new CellError(isDated ? 'is before 1970' : 'is negative')
       if (isRounded(cell, ms)) throw new CellError(ROUNDED)
-      if (ms > LATEST_MS) throw new CellError('is too large; name its unit in the header, as in start (ms)')
+      if (ms > LATEST_MS)
+        throw new CellError('is too large; name its unit in the header, as in start (ms)')
       return ms
     }
   }
   const readStart = readerOf(start, hasDates)
   const readEnd = readerOf(end, hasDates && !isDuration)
-  const isSet = (row: Row, flag: Named) => readCell(row, flag.at, (cell) => cell !== '' && booleanOf(cell))
+  const isSet = (row: Row, flag: Named) =>
+    readCell(row, flag.at, (cell) => cell !== '' && booleanOf(cell))
 
   return Array.from(table.rows.values(), (row) => {
     const from = readCell(row, start.at, readStart)
@@ -223,7 +243,8 @@ function withoutPauses(periods: readonly Period[]): readonly Period[] {
   const latestFirst = periods.toSorted((a, b) => a.from - b.from || a.to - b.to).reverse()
   for (const period of latestFirst) {
     const next = nextOf.get(period.node)
-    const hasStayed = period.isLost && next !== undefined && !next.isStartKnown && next.to > period.to
+    const hasStayed =
+      period.isLost && next !== undefined && !next.isStartKnown && next.to > period.to
     const whole = hasStayed ? { ...period, to: next.to, seenUntil: next.seenUntil } : period
     bridged.set(period, whole)
     nextOf.set(period.node, whole)
@@ -253,7 +274,10 @@ function merged(periods: readonly Period[]): Session[] {
 
 function summaryOf(sessions: readonly Session[][], skippedRows: number): string {
   const all = sessions.flat()
-  const endMs = all.reduce((latest, { from, to }) => Math.max(latest, Number.isFinite(to) ? to : from), 0)
+  const endMs = all.reduce(
+    (latest, { from, to }) => Math.max(latest, Number.isFinite(to) ? to : from),
+    0
+  )
   const skipped = skippedRows > 0 ? `, ${counted(skippedRows, 'row')} skipped` : ''
   const endless = all.filter(({ to }) => !Number.isFinite(to)).length
   const open = endless > 0 ? `, ${endless.toLocaleString('en-US')} without an end` : ''
@@ -263,12 +287,17 @@ function summaryOf(sessions: readonly Session[][], skippedRows: number): string 
 /** Names the columns of the header that were not read, since one may have been meant to count. */
 function ignoredIn({ start: header }: DataTable, columns: readonly (Named | undefined)[]): string {
   const used = new Set(columns.map((column) => column?.at))
-  const ignored = header.isHeader ? header.cells.filter((name, at) => name !== '' && !used.has(at)) : []
+  const ignored = header.isHeader
+    ? header.cells.filter((name, at) => name !== '' && !used.has(at))
+    : []
   return ignored.length === 0 ? '' : `, ignoring ${ignored.map((name) => `'${name}'`).join(', ')}`
 }
 
 /** What may be a mistake in the file. @param byNode the periods that have a length */
-function* doubtsOf(periods: readonly Period[], byNode: ReadonlyMap<string, Period[]>): Generator<string> {
+function* doubtsOf(
+  periods: readonly Period[],
+  byNode: ReadonlyMap<string, Period[]>
+): Generator<string> {
   const empty = periods.filter(({ from, to }) => to === from).length
   if (empty > MAX_MISSING * periods.length)
     yield `${empty} of the ${periods.length} sessions are skipped because they have no length.`

@@ -45,14 +45,17 @@ export abstract class Request implements Event {
     const { loss, latency, messages, overlay } = world.settings
     const { network } = world.random
     const usual = world.roundTrip(from, to)
-    const trip = latency.jitter > 0 ? usual * (1 + latency.jitter * (2 * network.next() - 1)) : usual
+    const trip =
+      latency.jitter > 0 ? usual * (1 + latency.jitter * (2 * network.next() - 1)) : usual
     this.isDatagram =
       overlay.halley === true &&
       lookup !== undefined &&
       lookup.purpose !== 'join' &&
       lookup.purpose !== 'refresh'
     const trips =
-      overlay.handshake > 0 && !this.isDatagram && !from.peer.contacts.has(to.id) ? 1 + overlay.handshake : 1
+      overlay.handshake > 0 && !this.isDatagram && !from.peer.contacts.has(to.id)
+        ? 1 + overlay.handshake
+        : 1
     from.sent += messages.header + this.bytes
     const isLost = loss > 0 && network.chance(loss)
     const isThere = to.isOnline && !to.isBehindNat && !isLost
@@ -73,7 +76,10 @@ export abstract class Request implements Event {
     else {
       // The receiver has left while the request was in flight, so the request times out after all.
       this.isAnswered = false
-      world.queue.add(Math.max(world.now, this.sentAt + this.#timeout(world.roundTrip(from, to))), this)
+      world.queue.add(
+        Math.max(world.now, this.sentAt + this.#timeout(world.roundTrip(from, to))),
+        this
+      )
     }
   }
 
@@ -92,7 +98,12 @@ export abstract class Request implements Event {
   protected introduce(): void {
     const { world, from, to } = this
     const { isFrozen } = world
-    if (!isFrozen && !this.isLast && !this.isDatagram && (!from.isBehindNat || world.settings.nat.listed))
+    if (
+      !isFrozen &&
+      !this.isLast &&
+      !this.isDatagram &&
+      (!from.isBehindNat || world.settings.nat.listed)
+    )
       to.peer.onContact(from.id)
     if (!from.isOnline) return
     world.estimates?.learn(from.node, to.node, this.trip)
@@ -102,7 +113,10 @@ export abstract class Request implements Event {
   #timeout(roundTrip: number): number {
     const { timeout } = this.world.settings.overlay
     const usual = 'ms' in timeout ? timeout.ms : timeout.roundTrips * roundTrip
-    if (this.world.protocol.prototype.timeoutFor === Peer.prototype.timeoutFor || !this.from.isOnline)
+    if (
+      this.world.protocol.prototype.timeoutFor === Peer.prototype.timeoutFor ||
+      !this.from.isOnline
+    )
       return usual
     const ms = milliseconds(this.from.peer.timeoutFor(this.to.id, usual), 'timeoutFor')
     if (ms === Number.POSITIVE_INFINITY)

@@ -44,7 +44,8 @@ export function beginRequests(world: World, routing: Routing): void {
     const from = honestNode(world, who)
     if (from === undefined) return
     const object = objects.all[demand.objectFor(where)]
-    const node = phase.workload.targets === 'nodes' ? members.at(Math.floor(where * members.size)) : undefined
+    const node =
+      phase.workload.targets === 'nodes' ? members.at(Math.floor(where * members.size)) : undefined
     const key = node ?? object?.key ?? Math.floor(where * SPACE)
     const purpose = object === undefined ? 'lookup' : 'get'
     routing.start(from, key, { purpose }, object, phase.measured)

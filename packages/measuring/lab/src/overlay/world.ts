@@ -61,9 +61,13 @@ export class World {
     this.protocol = protocol
     this.recorder = recorder
     this.geometry = geometryOf(protocol.space)
-    this.random = Object.fromEntries(STREAMS.map((name) => [name, prng.fork(name)])) as World['random']
+    this.random = Object.fromEntries(
+      STREAMS.map((name) => [name, prng.fork(name)])
+    ) as World['random']
     this.latency = createLatency(settings, prng.fork('latency'), recorder)
-    this.estimates = settings.overlay.coordinates ? new Estimates(prng.fork('coordinates')) : undefined
+    this.estimates = settings.overlay.coordinates
+      ? new Estimates(prng.fork('coordinates'))
+      : undefined
     this.members = new SortedIds(this.geometry)
     this.adversaries = new SortedIds(this.geometry)
     this.objects = new Objects(settings.workload.objects, this.random.objects, this)

@@ -58,7 +58,9 @@ export class Chord extends Peer {
 
   /** Makes `contacts` what `links` returns. */
   relink(): void {
-    this.contacts.replace(this.links().filter((id) => id !== undefined && id !== this.id) as number[])
+    this.contacts.replace(
+      this.links().filter((id) => id !== undefined && id !== this.id) as number[]
+    )
   }
 
   override fill(all: Ids): void {

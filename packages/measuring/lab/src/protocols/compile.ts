@@ -22,7 +22,11 @@ export function pinProtocols(compiled: ReadonlyMap<string, Compiled>): void {
 export function compiledProtocol(path: string): Compiled {
   const known = pinned.get(path)
   if (known !== undefined) return known
-  const [map, code] = build(path, { format: 'cjs', sourcemap: 'external', sourcesContent: false }).outputFiles
+  const [map, code] = build(path, {
+    format: 'cjs',
+    sourcemap: 'external',
+    sourcesContent: false
+  }).outputFiles
   return { code: code?.text as string, map: map?.text as string }
 }
 
@@ -34,7 +38,10 @@ export function portableProtocol(path: string): Uint8Array {
     : (outputFiles[0]?.contents as Uint8Array)
 }
 
-function build(path: string, options: Pick<BuildOptions, 'format' | 'sourcemap' | 'sourcesContent'>) {
+function build(
+  path: string,
+  options: Pick<BuildOptions, 'format' | 'sourcemap' | 'sourcesContent'>
+) {
   const found = statSync(path, { throwIfNoEntry: false })
   if (found?.isFile() !== true) throw new Error(`there is no file ${path}`)
   if (found.size > FILE_BYTES) throw new FileTooLarge(path, FILE_BYTES)
@@ -64,7 +71,9 @@ function build(path: string, options: Pick<BuildOptions, 'format' | 'sourcemap' 
     const [first] = (error as Partial<BuildFailure>).errors ?? []
     if (first === undefined) throw error
     const { file = basename(path), line = 1, lineText = '' } = first.location ?? {}
-    const why = lineText.includes('\0') ? 'the file is not text in UTF-8: save it as UTF-8' : first.text
+    const why = lineText.includes('\0')
+      ? 'the file is not text in UTF-8: save it as UTF-8'
+      : first.text
     throw new Error(`${file}:${line}: ${why}`, { cause: error })
   }
 }

@@ -40,7 +40,9 @@ export class Halley extends Kademlia {
     const isWalk = purpose === 'refresh'
     if (this.#lacksJoin) this.#makeUpJoin(lookup)
     const width = purpose === 'join' ? k : Math.max(replicas, Math.ceil(EXACT * k))
-    const core = isWalk ? this.#begin(key, BUCKET_CONTACTS, 1, via) : this.#begin(key, width, paths, via)
+    const core = isWalk
+      ? this.#begin(key, BUCKET_CONTACTS, 1, via)
+      : this.#begin(key, width, paths, via)
     const advance = (): void => {
       if (!lookup.isRunning) return
       if (isWalk && this.bucket(key).length >= BUCKET_CONTACTS) return lookup.end()

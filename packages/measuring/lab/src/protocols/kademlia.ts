@@ -44,7 +44,8 @@ export class Kademlia extends Peer {
     if (perRange === 0) return true
     const [range, bits] = [this.network.rangeOf(id), sharedBits(this.id, id)]
     let count = 0
-    for (const other of this.#sharing(id, bits + 1)) if (this.network.rangeOf(other) === range) count++
+    for (const other of this.#sharing(id, bits + 1))
+      if (this.network.rangeOf(other) === range) count++
     return count < perRange
   }
 
@@ -87,7 +88,8 @@ export class Kademlia extends Peer {
       return farthest
     }
     let oldest = first
-    for (let at = first + 1; at < end; at++) if (table.stampAt(at) < table.stampAt(oldest)) oldest = at
+    for (let at = first + 1; at < end; at++)
+      if (table.stampAt(at) < table.stampAt(oldest)) oldest = at
     const id = table.list[oldest] as number
     if (replacement === 'newest') return id
     // The newcomer is refused for now. If the oldest contact misses its ping, the newcomer is offered again, unless the tables are frozen.
@@ -111,7 +113,11 @@ export class Kademlia extends Peer {
     const bits = sharedBits(this.id, id)
     const start = startOf(this.id, bits)
     let nearer = 0
-    for (let at = this.#table.rankOf(start); at < size && startOf(list[at] as number, bits) === start; at++)
+    for (
+      let at = this.#table.rankOf(start);
+      at < size && startOf(list[at] as number, bits) === start;
+      at++
+    )
       if (((list[at] as number) ^ this.id) < (id ^ this.id) && ++nearer >= siblings) return false
     return true
   }
@@ -148,7 +154,8 @@ export class Kademlia extends Peer {
     const take = (start: number, bits: number): void => {
       const candidates = all.between(start, start + 2 ** (BITS - bits))
       if (candidates.size === 0) return
-      for (const id of listOf(this.pick(candidates, this.#roomOf(bits)), 'pick() returned')) chosen.push(id)
+      for (const id of listOf(this.pick(candidates, this.#roomOf(bits)), 'pick() returned'))
+        chosen.push(id)
     }
     const { b } = this.#overlay
     // kad-dht has a bucket for each prefix that occurs. Kademlia has one for each other value of each digit of the node's id.
@@ -177,7 +184,9 @@ export class Kademlia extends Peer {
     const loser = this.evict(id)
     if (loser === undefined || loser === id) return
     if (!this.contacts.delete(loser))
-      throw new TypeError(`evict() returned ${brief(loser)}, which is neither a contact nor undefined`)
+      throw new TypeError(
+        `evict() returned ${brief(loser)}, which is neither a contact nor undefined`
+      )
     this.#add(id)
   }
 
@@ -208,7 +217,8 @@ export class Kademlia extends Peer {
     const room = this.#roomOf(bits)
     // The table is sorted, so the bucket is full if the contact in its last place still has the bucket's prefix.
     const last = table.rankOf(start) + room - 1
-    const isFull = room === 0 || (last < table.size && startOf(table.list[last] as number, bits) === start)
+    const isFull =
+      room === 0 || (last < table.size && startOf(table.list[last] as number, bits) === start)
     if (isFull && !this.isSibling(id)) return room === 0
     this.#add(id)
     return true
@@ -265,7 +275,8 @@ export class Kademlia extends Peer {
   }
 
   override accept(_lookup: Lookup, named: readonly number[], _from: number): readonly number[] {
-    if (this.#overlay.learn === 'heard' && !this.network.isStatic) for (const id of named) this.onContact(id)
+    if (this.#overlay.learn === 'heard' && !this.network.isStatic)
+      for (const id of named) this.onContact(id)
     return named
   }
 
@@ -283,7 +294,9 @@ export class Kademlia extends Peer {
     // The timers of the first nodes are spread out from time 0, as if the network had been running for long.
     const now = isFirst ? 0 : this.now
     if (refresh > 0)
-      this.#lastLookupAt = new Float64Array(BITS).map(() => (isFirst ? -refresh * random.next() : now))
+      this.#lastLookupAt = new Float64Array(BITS).map(() =>
+        isFirst ? -refresh * random.next() : now
+      )
     // Kademlia, section 2.3: a new node refreshes all buckets further away than its nearest neighbour.
     if (!isFirst) this.#refresh(() => true)
     this.#planRefresh(now)

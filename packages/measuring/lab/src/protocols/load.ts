@@ -14,7 +14,10 @@ import type { Parameter, Parameters } from './parameters.ts'
 
 const { Peer } = api
 const BUILT_IN = new Map<string, typeof Peer>(
-  [api.Kademlia, api.KadDht, api.Pastry, api.Chord, api.Ring].map((protocol) => [protocol.family, protocol])
+  [api.Kademlia, api.KadDht, api.Pastry, api.Chord, api.Ring].map((protocol) => [
+    protocol.family,
+    protocol
+  ])
 )
 
 /** The file name in the stack traces of a protocol. */
@@ -40,7 +43,11 @@ export function findProtocol(name: string, given: Parameters = {}): LoadedProtoc
   let protocol = Peer
   guard(() => {
     const module = { exports: {} as { default?: unknown } }
-    const globals = { module, require: requireFor(name, declarer(declared, given)), ...SHADOWED_GLOBALS }
+    const globals = {
+      module,
+      require: requireFor(name, declarer(declared, given)),
+      ...SHADOWED_GLOBALS
+    }
     compileFunction(`'use strict';${code}`, Object.keys(globals), { filename: COMPILED })(
       ...Object.values(globals)
     )
@@ -75,7 +82,8 @@ function guardOf(path: string, map: string): LoadedProtocol['guard'] {
       context.work = work
       CALL.runInContext(context, { timeout: hangMs, displayErrors: false })
     } catch (error) {
-      const when = now === undefined ? '' : ` (at ${(now() / 1_000).toFixed(1)} s of simulated time)`
+      const when =
+        now === undefined ? '' : ` (at ${(now() / 1_000).toFixed(1)} s of simulated time)`
       const {
         code,
         message = `${brief(error)} was thrown`,
@@ -141,8 +149,10 @@ function checkProtocol(exported: unknown): typeof Peer {
       throw new TypeError(
         `${name}() is async, but time is simulated: use the callbacks of ask(), lookUp() and after()`
       )
-    const [other] = methods.find(([one]) => one !== name && one.toLowerCase() === name.toLowerCase()) ?? []
-    if (other !== undefined) throw new TypeError(`it has a method ${name}(); did you mean ${other}()?`)
+    const [other] =
+      methods.find(([one]) => one !== name && one.toLowerCase() === name.toLowerCase()) ?? []
+    if (other !== undefined)
+      throw new TypeError(`it has a method ${name}(); did you mean ${other}()?`)
   }
   return protocol
 }
@@ -192,7 +202,9 @@ function refusal(name: string, why: string): unknown {
 
 const SHADOWED_GLOBALS: Record<string, unknown> = {
   Math: Object.freeze({
-    ...Object.fromEntries(Object.getOwnPropertyNames(Math).map((name) => [name, Math[name as keyof Math]])),
+    ...Object.fromEntries(
+      Object.getOwnPropertyNames(Math).map((name) => [name, Math[name as keyof Math]])
+    ),
     random: refusal('Math.random()', RANDOM)
   }),
   crypto: refusal('crypto', RANDOM),
@@ -233,7 +245,12 @@ function requireFor(path: string, parameters: unknown) {
     if (bare === 'process') return SHADOWED_GLOBALS.process
     const module = fallback(name)
     if (bare !== 'crypto') return module
-    const random = Object.keys(module).filter((one) => /^(?:random|getRandom|generate|webcrypto)/.test(one))
-    return { ...module, ...Object.fromEntries(random.map((one) => [one, refusal(`${one}()`, RANDOM)])) }
+    const random = Object.keys(module).filter((one) =>
+      /^(?:random|getRandom|generate|webcrypto)/.test(one)
+    )
+    return {
+      ...module,
+      ...Object.fromEntries(random.map((one) => [one, refusal(`${one}()`, RANDOM)]))
+    }
   }
 }

@@ -23,7 +23,8 @@ export class Pastry extends Kademlia {
   /** Whether a node belongs in the leaf set: counts the contacts between it and this node, on the shorter way around the circle. */
   override isSibling(id: number): boolean {
     const { contacts } = this
-    const [from, to] = clockwise(this.id, id) <= clockwise(id, this.id) ? [this.id, id] : [id, this.id]
+    const [from, to] =
+      clockwise(this.id, id) <= clockwise(id, this.id) ? [this.id, id] : [id, this.id]
     const between = contacts.rankOf(to) - contacts.rankOf(from + 1)
     return (between < 0 ? between + contacts.size : between) < this.settings.overlay.siblings / 2
   }

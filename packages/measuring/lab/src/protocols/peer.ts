@@ -181,8 +181,9 @@ export class Peer {
   /** Metrics `own.NAME`, taken when a node leaves or the run ends. */
   static nodeMetrics: Readonly<Record<string, (node: never) => Measured>> = {}
   /** Metrics `own.NAME`, taken when a measured lookup ends. */
-  static lookupMetrics: Readonly<Record<string, (lookup: never, origin: never, row: LookupRow) => Measured>> =
-    {}
+  static lookupMetrics: Readonly<
+    Record<string, (lookup: never, origin: never, row: LookupRow) => Measured>
+  > = {}
 
   /** The id of a new node. If it is taken, the node gets the next free one. @param id the one that the lab has drawn */
   static chooseId(id: number, _isAdversary: boolean, _network: Network): number {
@@ -261,7 +262,9 @@ export class Peer {
 
   /** Iterative: the contacts that the node names when it is asked. */
   answer({ key, returned }: Lookup): readonly number[] {
-    return this.isAdversary ? this.network.adversaries.nearest(key, returned) : this.closest(key, returned)
+    return this.isAdversary
+      ? this.network.adversaries.nearest(key, returned)
+      : this.closest(key, returned)
   }
 
   /** Iterative: which nodes of an answer become candidates of its lookup. */
@@ -281,7 +284,9 @@ export class Peer {
 
   /** How many milliseconds the node takes to react to a message. Infinity: it is silent. */
   delay(_from: number, _lookup: Lookup | undefined): number {
-    return this.isAdversary && this.settings.adversaries.answer === 'nothing' ? Number.POSITIVE_INFINITY : 0
+    return this.isAdversary && this.settings.adversaries.answer === 'nothing'
+      ? Number.POSITIVE_INFINITY
+      : 0
   }
 
   // Rules of membership
@@ -364,7 +369,8 @@ export class Peer {
 
   /** Like `after`, but repeated, and stopped by `overlay.static`. @param firstAt a time like `now`; by default within one period */
   every(ms: number, run: () => void, firstAt = this.now + ms * this.random.next()): () => void {
-    if (!(ms > 0)) throw new RangeError(`the period of a timer is ${ms}; allowed: milliseconds above 0`)
+    if (!(ms > 0))
+      throw new RangeError(`the period of a timer is ${ms}; allowed: milliseconds above 0`)
     return this.#handle.schedule(firstAt, ms, run)
   }
 

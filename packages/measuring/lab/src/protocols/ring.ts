@@ -69,7 +69,11 @@ export class Ring extends Peer {
 }
 
 function membershipOf(network: Network): Membership {
-  const membership = memberships.get(network) ?? { known: network.createIds(), isFilled: false, departed: 0 }
+  const membership = memberships.get(network) ?? {
+    known: network.createIds(),
+    isFilled: false,
+    departed: 0
+  }
   memberships.set(network, membership)
   return membership
 }

@@ -49,7 +49,10 @@ export function scaleOf(axis: Axis, values: readonly number[]): Scale {
 
 function rangeOf({ scale, from, to, isWhole }: Axis, values: readonly number[]): [number, number] {
   const shown = scale === 'log' ? values.filter((value) => value > 0) : values
-  const [low, high] = [(scale === 'log' ? undefined : from) ?? Math.min(...shown), to ?? Math.max(...shown)]
+  const [low, high] = [
+    (scale === 'log' ? undefined : from) ?? Math.min(...shown),
+    to ?? Math.max(...shown)
+  ]
   if (!Number.isFinite(low) || !Number.isFinite(high)) return scale === 'log' ? [1, 10] : [0, 1]
   if (scale === 'log') return low === high ? [low / 2, high * 2] : [low, high]
   if (low === high) return low === 0 ? [0, 1] : [Math.min(0, low), to ?? Math.max(0, high * 1.1)]

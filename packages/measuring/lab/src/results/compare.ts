@@ -60,13 +60,18 @@ export async function compareFolders(before: string, after: string): Promise<Com
     metrics: compareRuns(sharedRuns(one, other), sharedRuns(other, one)),
     changed: changesOf(settingsOf(first, one), settingsOf(second, other))
   }))
-  const beyond = significant(variants.flatMap(({ metrics }) => metrics.map(({ difference }) => difference)))
+  const beyond = significant(
+    variants.flatMap(({ metrics }) => metrics.map(({ difference }) => difference))
+  )
   const paired = new Set(pairs.flat())
   return {
     isSame: JSON.stringify(first.results) === JSON.stringify(second.results),
     variants: variants.map((variant) => ({
       ...variant,
-      metrics: variant.metrics.map((one) => ({ ...one, isBeyondChance: beyond.has(one.difference) }))
+      metrics: variant.metrics.map((one) => ({
+        ...one,
+        isBeyondChance: beyond.has(one.difference)
+      }))
     })),
     notes:
       first.on === second.on

@@ -33,7 +33,8 @@ export async function readData(runs: readonly ExperimentRun[]): Promise<Data> {
     // Some file systems ignore the case of names.
     const taken = new Set([...data.values()].map(({ name }) => name.toLowerCase()))
     let name = `${FOLDER}/${basename(path)}`
-    for (let count = 1; taken.has(name.toLowerCase()); count++) name = `${FOLDER}/${count}-${basename(path)}`
+    for (let count = 1; taken.has(name.toLowerCase()); count++)
+      name = `${FOLDER}/${count}-${basename(path)}`
     data.set(path, { name, content, hash: sha256(content) })
   }
   return data
@@ -41,7 +42,8 @@ export async function readData(runs: readonly ExperimentRun[]): Promise<Data> {
 
 async function contentOf(path: string, runs: readonly ExperimentRun[]): Promise<Uint8Array> {
   try {
-    if (runs.some(({ settings }) => settings.overlay.protocol === path)) return portableProtocol(path)
+    if (runs.some(({ settings }) => settings.overlay.protocol === path))
+      return portableProtocol(path)
     return await (runs.some(({ settings }) => settings.program === path)
       ? portableProgram(path)
       : readWhole(path, DATA_BYTES))
@@ -75,7 +77,11 @@ export async function writeData(folder: string, data: Data): Promise<void> {
 }
 
 /** Removes the copies of earlier results, unless this experiment reads them. Other files stay. */
-export async function removeOldData(folder: string, names: readonly string[], data: Data): Promise<void> {
+export async function removeOldData(
+  folder: string,
+  names: readonly string[],
+  data: Data
+): Promise<void> {
   // The names are from a manifest that somebody else may have written.
   const paths = names.map((name) => resolve(folder, FOLDER, basename(name)))
   for (const path of paths) if (!data.has(path)) await rm(path, { force: true })
@@ -88,10 +94,15 @@ export async function removeOldData(folder: string, names: readonly string[], da
  * The text of an experiment for its result folder. The section `files` leads to the copies, and the title no longer depends on the file's
  * name. The paths in the settings stay as they are, because variants are named after them.
  */
-export function standalone(text: string, { title, files = new Map() }: Experiment, data: Data): string {
+export function standalone(
+  text: string,
+  { title, files = new Map() }: Experiment,
+  data: Data
+): string {
   const { contents } = parseDocument(text)
   if (!isMap<ParsedNode, ParsedNode | null>(contents)) return text
-  const section = (name: string) => contents.items.find(({ key }) => isScalar(key) && key.value === name)
+  const section = (name: string) =>
+    contents.items.find(({ key }) => isScalar(key) && key.value === name)
   const copies = [...files].flatMap(([written, path]) =>
     data.has(path) ? [[written, data.get(path)?.name]] : []
   )

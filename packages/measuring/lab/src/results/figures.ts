@@ -40,7 +40,8 @@ interface Labelled extends Variant {
 type Draft = Omit<Figure, 'name'> | undefined
 
 const NAMED: Record<NamedPlot, (variants: readonly Labelled[], labels: Labels) => Draft> = {
-  lifetimes: (all) => distribution(all, 'lifetime', 'Lifetimes of nodes', 'observed lifetime', 'lifetimes'),
+  lifetimes: (all) =>
+    distribution(all, 'lifetime', 'Lifetimes of nodes', 'observed lifetime', 'lifetimes'),
   latency: (all) => distribution(all, 'latency', 'Latency', 'latency', 'successful lookups'),
   hops,
   'latency-over-time': (all, labels) => overTime(all, labels, 'latency.mean', 'Latency over time'),
@@ -54,7 +55,9 @@ type Plotted = Pick<Study, 'experiment' | 'variants'>
 export function figuresOf(study: Plotted): Figure[] {
   const { expect, measure, plots } = study.experiment
   const named = [...new Set([...expect.map(({ metric }) => metric), ...measure])]
-  const usual = [...(named.length > 0 ? named : DEFAULT_METRICS), ...NAMED_PLOTS].map((of) => ({ of }))
+  const usual = [...(named.length > 0 ? named : DEFAULT_METRICS), ...NAMED_PLOTS].map((of) => ({
+    of
+  }))
   const taken = new Set<string>()
   return (plots ?? [...usualColumnPlots(study.variants), ...usual])
     .flatMap((plot) => figureOf(plot, study) ?? [])
@@ -78,7 +81,10 @@ export function figureOf(plot: Plot, { experiment, variants: all }: Plotted): Fi
   const { name = figure.name ?? plot.of, title = figure.title } = plot
   // Bars begin at zero, which a logarithmic axis does not have.
   const kind = figure.kind === 'bars' && plot.yScale === 'log' ? 'marked lines' : figure.kind
-  const [x, y] = [changed(figure.x, plot.xLabel, plot.xScale), changed(figure.y, plot.yLabel, plot.yScale)]
+  const [x, y] = [
+    changed(figure.x, plot.xLabel, plot.xScale),
+    changed(figure.y, plot.yLabel, plot.yScale)
+  ]
   return { ...figure, name, title, kind, x, y }
 }
 
@@ -139,7 +145,10 @@ function againstSweep(
   const across = path === 'variant' ? undefined : sweptAxis(variants, labels, path)
   const placeOf = across?.placeOf ?? ((variant: Labelled) => variants.indexOf(variant))
   // Grouped without the experiment's own labels, because those may be the same for two series.
-  const groups = Map.groupBy(variants, (one) => across && variantLabels(one, new Map(), [across.path]).join())
+  const groups = Map.groupBy(
+    variants,
+    (one) => across && variantLabels(one, new Map(), [across.path]).join()
+  )
   const series = [...groups.values()].map((unsorted): Series => {
     const parts = across ? variantLabels(unsorted[0] as Variant, labels, [across.path]) : []
     const own = unsorted.toSorted((one, other) => placeOf(one) - placeOf(other))
@@ -169,7 +178,11 @@ function pointOf(x: number, found: Estimate, metric: string, factor: number): Po
 }
 
 /** An expected value is drawn without its tolerance, because the paper did not publish that. */
-function expectedAt(x: number, { value, low, high, isPublished }: Expectation, factor: number): Expected {
+function expectedAt(
+  x: number,
+  { value, low, high, isPublished }: Expectation,
+  factor: number
+): Expected {
   if (value !== undefined) return { x, y: value * factor, isPublished }
   return {
     x,
@@ -201,24 +214,34 @@ interface SweptAxis {
 }
 
 /** @param chosen the field that the experiment wants on the axis */
-function sweptAxis(variants: readonly Variant[], labels: Labels, chosen?: string): SweptAxis | undefined {
-  const paths = chosen ? [chosen] : [...new Set(variants.flatMap(({ swept }) => Object.keys(swept)))]
+function sweptAxis(
+  variants: readonly Variant[],
+  labels: Labels,
+  chosen?: string
+): SweptAxis | undefined {
+  const paths = chosen
+    ? [chosen]
+    : [...new Set(variants.flatMap(({ swept }) => Object.keys(swept)))]
   const candidates = paths.flatMap((path) => {
     const read = variants.flatMap(({ swept }) => quantityOf(swept[path]) ?? [])
     const values = [...new Set(read.map(({ value }) => value))]
     if (values.length < 2 || read.length < variants.length) return []
     // With 5 min and 1 h, the axis has minutes. Zero needs no unit.
-    const unit = read.toSorted((one, other) => one.value - other.value).find((one) => one.unit !== '')?.unit
+    const unit = read
+      .toSorted((one, other) => one.value - other.value)
+      .find((one) => one.unit !== '')?.unit
     return [{ path, unit: unit ?? '', values }]
   })
   const [widest] = candidates.sort((one, other) => other.values.length - one.values.length)
-  if (widest === undefined) return chosen === undefined ? undefined : namedAxis(variants, labels, chosen)
+  if (widest === undefined)
+    return chosen === undefined ? undefined : namedAxis(variants, labels, chosen)
   const { path, unit, values } = widest
   const isWhole = unit === '' && values.every(Number.isInteger)
   return {
     path,
     axis: { label: fieldLabel(path, unit, labels), scale: scaleFor(values), isWhole },
-    placeOf: ({ swept }) => (quantityOf(swept[path])?.value ?? 0) / (quantityOf(`1 ${unit}`)?.value ?? 1)
+    placeOf: ({ swept }) =>
+      (quantityOf(swept[path])?.value ?? 0) / (quantityOf(`1 ${unit}`)?.value ?? 1)
   }
 }
 
@@ -244,7 +267,10 @@ function scaleFor(values: readonly number[]): 'linear' | 'log' {
 }
 
 /** One series for each variant. One without points, whose lookups have all failed for example, stays in the legend. */
-function seriesOf(variants: readonly Labelled[], pointsOf: (variant: Variant) => Point[]): Series[] {
+function seriesOf(
+  variants: readonly Labelled[],
+  pointsOf: (variant: Variant) => Point[]
+): Series[] {
   return variants.map((variant) => {
     const [name, points] = [variant.parts.join(', '), pointsOf(variant)]
     return points.length > 0
@@ -301,7 +327,9 @@ function distribution(
   // Loads are interpolated, and averaged over the seeds. Those below one stand for nodes without requests, so the axis stays linear.
   const scale = curve === 'load' && least < 1 ? 'linear' : scaleFor(values)
   const { unit, factor } = unitFor(`${curve}.max`, largest)
-  const series = seriesOf(variants, (variant) => quantiles(variant).map(({ x, y }) => ({ x: x * factor, y })))
+  const series = seriesOf(variants, (variant) =>
+    quantiles(variant).map(({ x, y }) => ({ x: x * factor, y }))
+  )
   // A logarithmic axis is drawn in the unit of its middle, or its first ticks would read 0.001 min.
   const drawn = unitFor(`${curve}.max`, scale === 'log' ? Math.sqrt(least * largest) : largest)
   const drawnAs = { label: axisLabel(quantity, drawn.unit), factor: drawn.factor / factor }
@@ -314,7 +342,8 @@ function distribution(
 function hops(variants: readonly Labelled[]): Draft {
   const series = shares(variants, 'hops')
   // Skip the plot if nearly all lookups have the same hop count.
-  if (series.every(({ points }) => points.length === 0 || points.some(({ y }) => y > 99))) return undefined
+  if (series.every(({ points }) => points.length === 0 || points.some(({ y }) => y > 99)))
+    return undefined
   const length = Math.max(...series.map(({ points }) => points.length))
   const isBars = series.length <= MAX_BARS
   const x: Axis = isBars
@@ -325,7 +354,12 @@ function hops(variants: readonly Labelled[]): Draft {
   return { title: 'Hops', note: meansOf(variants), kind, x, y, series }
 }
 
-function overTime(variants: readonly Labelled[], labels: Labels, metric: Followed, title: string): Draft {
+function overTime(
+  variants: readonly Labelled[],
+  labels: Labels,
+  metric: Followed,
+  title: string
+): Draft {
   const course = ({ results }: Variant) =>
     meanTimeline(results).flatMap(({ from, to, means }) =>
       means[metric].flatMap((y, part, { length }) =>
@@ -336,7 +370,11 @@ function overTime(variants: readonly Labelled[], labels: Labels, metric: Followe
   if (all.every(({ y }) => y === all[0]?.y && (metric !== 'success' || y === 1))) return undefined
   const largest = (axis: 'x' | 'y') => all.reduce((max, point) => Math.max(max, point[axis]), 0)
   const [timeUnit, ms] =
-    largest('x') > 10_800_000 ? ['h', 3_600_000] : largest('x') > 180_000 ? ['min', 60_000] : ['s', 1_000]
+    largest('x') > 10_800_000
+      ? ['h', 3_600_000]
+      : largest('x') > 180_000
+        ? ['min', 60_000]
+        : ['s', 1_000]
   const { unit, factor } = unitFor(metric, largest('y'))
   const series = seriesOf(variants, (variant) =>
     course(variant).map(({ x, y }) => ({ x: x / ms, y: y * factor }))
@@ -351,7 +389,8 @@ function overTime(variants: readonly Labelled[], labels: Labels, metric: Followe
 
 function stale(variants: readonly Labelled[]): Draft {
   const series = shares(variants, 'stale')
-  if (series.every(({ points }) => points.length < 2 || points.every(({ y }) => y === 0))) return undefined
+  if (series.every(({ points }) => points.length < 2 || points.every(({ y }) => y === 0)))
+    return undefined
   const x: Axis = { label: 'Bucket (0: the farthest nodes)', isWhole: true }
   const y: Axis = { label: 'Stale entries (%)', from: 0 }
   const note = 'Entries in routing tables whose node is gone, at the end of the run.'

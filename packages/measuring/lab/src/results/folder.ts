@@ -85,7 +85,9 @@ const LARGE_BYTES = 64_000_000
 export async function runExperiment(experiment: Experiment, options: RunOptions): Promise<Study> {
   const { folder, on, runner, network } = options
   const data = await readData(runner === undefined ? experiment.runs : [])
-  const asked = [...new Set([...experiment.measure, ...experiment.expect.map(({ metric }) => metric)])]
+  const asked = [
+    ...new Set([...experiment.measure, ...experiment.expect.map(({ metric }) => metric)])
+  ]
   const tasks = experiment.runs.map(({ variant, seed, settings }): Task => {
     const inputs = [version, RUN_FORMAT, network?.nodes ?? on, variant, seed, settings]
     const id = sha256(JSON.stringify(inputs, (_, value) => data.get(value)?.hash ?? value))
@@ -118,7 +120,8 @@ async function complete(
   options.progress(progress)
   const rest = tasks.filter((task) => !finished.has(task))
   try {
-    if (on === 'sim') await runOnThreads(rest, options.threads ?? availableParallelism(), progress, signal)
+    if (on === 'sim')
+      await runOnThreads(rest, options.threads ?? availableParallelism(), progress, signal)
     else await runHere(rest, progress, options)
   } catch (error) {
     if (network === undefined || error !== signal.reason || finished.size === 0) throw error
@@ -129,29 +132,44 @@ async function complete(
   const results = done.map((task) => finished.get(task) as Finished)
   const missing = tasks.length - done.length
   if (missing > 0)
-    caveats.push(`${missing} of ${tasks.length} runs are missing, because the command was interrupted.`)
+    caveats.push(
+      `${missing} of ${tasks.length} runs are missing, because the command was interrupted.`
+    )
   const isInterrupted = missing > 0 || results.some(({ objects }) => objects?.isPartial)
   const runs = experiment.runs.filter((_, at) => finished.has(tasks[at] as Task))
   const study = {
     data: summariesOf(done, results, data),
-    ...{ experiment: { ...experiment, runs }, on, version, caveats, variants: variantsOf(runs, results) },
+    ...{
+      experiment: { ...experiment, runs },
+      on,
+      version,
+      caveats,
+      variants: variantsOf(runs, results)
+    },
     ...(isInterrupted && { interrupted: new Date(wallMs()).toISOString() })
   }
   await writing(folder, async () => {
     await write(study, options, done, results, data)
-    for (const [task, { objects }] of finished) if (!objects?.isOpen) new Journal(folder, task.id).close()
+    for (const [task, { objects }] of finished)
+      if (!objects?.isOpen) new Journal(folder, task.id).close()
   })
   return study
 }
 
 /** Runs the tasks in this thread, one at a time, because runs with real nodes would disturb each other. */
-async function runHere(tasks: readonly Task[], progress: Progress, options: RunOptions): Promise<void> {
+async function runHere(
+  tasks: readonly Task[],
+  progress: Progress,
+  options: RunOptions
+): Promise<void> {
   const { folder, signal, network } = options
   for (const task of tasks) {
     signal.throwIfAborted()
     const runner =
       options.runner ??
-      (network ? runnerIn(network, new Journal(folder, task.id)) : await runnerFor(task.settings, 'local'))
+      (network
+        ? runnerIn(network, new Journal(folder, task.id))
+        : await runnerFor(task.settings, 'local'))
     const note = (share: number) => progress.note(task, share)
     const finished = await execute(task, runner, signal, note).catch((error) => {
       // A failure to save observations is reported even after Ctrl-C.
@@ -181,7 +199,12 @@ async function writing<T>(folder: string, work: () => Promise<T>): Promise<T> {
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     if (error instanceof LabError || code === undefined) throw error
-    throw new LabError('FILE_UNWRITABLE', `cannot write the folder ${folder}: ${message}`, { folder }, error)
+    throw new LabError(
+      'FILE_UNWRITABLE',
+      `cannot write the folder ${folder}: ${message}`,
+      { folder },
+      error
+    )
   }
 }
 
@@ -215,7 +238,8 @@ async function inspect({ folder, replace }: RunOptions, tasks: readonly Task[], 
   if (!replace && hasResults && before.length === 0)
     throw refuse(`results that cannot be extended, because ${RUNS} was deleted; ${instead}`)
   return async (): Promise<string[]> => {
-    const notes = manifest?.interrupted === undefined ? [] : [await setAside(folder, manifest.interrupted)]
+    const notes =
+      manifest?.interrupted === undefined ? [] : [await setAside(folder, manifest.interrupted)]
     await removeOldData(folder, Object.keys(manifest?.data ?? {}), data)
     // This experiment's own runs are kept, so that the same command resumes after an interruption.
     if (replace && (others.length > 0 || hasResults)) {
@@ -254,7 +278,10 @@ async function write(
 ): Promise<void> {
   const { experiment, on } = study
   // No path of this machine appears in the results.
-  const variants = study.variants.map((one) => ({ ...one, settings: withCopies(one.settings, data) }))
+  const variants = study.variants.map((one) => ({
+    ...one,
+    settings: withCopies(one.settings, data)
+  }))
   for (const name of [MANIFEST, ...RESULT_FILES])
     await rm(join(folder, name), { recursive: true, force: true })
   const results: Record<string, string> = {}

@@ -95,7 +95,8 @@ export function metricLabel(name: string, unit: string, labels: Labels = new Map
   const { kind, bare, quantity, statistic } = parts(name)
   const count = /^(?:share|bucket)(\d+)$/.exec(statistic)?.[1]
   const before =
-    STATISTICS[statistic] ?? (percentileOf(name) === undefined ? statistic : `p${percentileOf(name)}`)
+    STATISTICS[statistic] ??
+    (percentileOf(name) === undefined ? statistic : `p${percentileOf(name)}`)
   const what = QUANTITIES[quantity] ?? words(quantity)
   // For `hops.share3`, `hops per lookup` becomes `lookups with 3 hops`.
   const counted =
@@ -107,7 +108,10 @@ export function metricLabel(name: string, unit: string, labels: Labels = new Map
         )
   const text = WHOLE[bare] ?? (count === undefined ? `${before} ${what}`.trim() : counted)
   if (kind === undefined) return axisLabel(text, unit)
-  return axisLabel(text.includes('lookup') ? text.replace('lookup', kind) : `${text} of ${kind}s`, unit)
+  return axisLabel(
+    text.includes('lookup') ? text.replace('lookup', kind) : `${text} of ${kind}s`,
+    unit
+  )
 }
 
 /** `Mean session length (min)` */
@@ -140,9 +144,13 @@ export function variantLabels(
   // A label replaces all parts that have its words. One for several words, such as `recursive alpha=3`, precedes those for each of them.
   for (const [key, text] of [...labels].sort(([one], [other]) => other.length - one.length)) {
     const wanted = key.split(/\s+/)
-    const [first, ...others] = found.filter(({ words }) => words.some((word) => wanted.includes(word)))
+    const [first, ...others] = found.filter(({ words }) =>
+      words.some((word) => wanted.includes(word))
+    )
     if (!wanted.every((word) => found.some(({ words }) => words.includes(word)))) continue
-    found = found.flatMap((one) => (one === first ? { words: [], text } : others.includes(one) ? [] : one))
+    found = found.flatMap((one) =>
+      one === first ? { words: [], text } : others.includes(one) ? [] : one
+    )
   }
   return found.map(({ text }) => text)
 }
@@ -154,7 +162,9 @@ function valueLabel(path: string, value: string, labels: Labels): string {
 }
 
 export function axisLabel(text: string, unit: string): string {
-  const capital = /^p\d/.test(text) ? text : text.replace(/^[a-z]/, (letter) => letter.toUpperCase())
+  const capital = /^p\d/.test(text)
+    ? text
+    : text.replace(/^[a-z]/, (letter) => letter.toUpperCase())
   return withUnit(capital, unit)
 }
 

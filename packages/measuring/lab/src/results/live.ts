@@ -29,7 +29,8 @@ export async function claim(folder: string): Promise<() => Promise<void>> {
  */
 export async function setAside(folder: string, interrupted: string): Promise<string> {
   const aside = join('interrupted', fileNameOf(interrupted))
-  const present = (names: readonly string[]) => names.filter((name) => existsSync(join(folder, name)))
+  const present = (names: readonly string[]) =>
+    names.filter((name) => existsSync(join(folder, name)))
   await mkdir(join(folder, aside), { recursive: true })
   // These are copied, because the next experiment may be reading them.
   for (const name of present(['experiment.yaml', 'data']))

@@ -31,7 +31,10 @@ export interface Manifest {
 export interface ManifestVariant {
   readonly name: string
   readonly settings: Settings
-  readonly runs: readonly { readonly seed: number; readonly metrics: Readonly<Record<string, number>> }[]
+  readonly runs: readonly {
+    readonly seed: number
+    readonly metrics: Readonly<Record<string, number>>
+  }[]
 }
 
 export const MANIFEST = 'manifest.json'

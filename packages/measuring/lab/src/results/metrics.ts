@@ -67,7 +67,8 @@ const OF_NODES: Quantities<NodeRow> = {
   bandwidth: {
     unit: 'bytes/s',
     text: 'Bytes that a node sent and received per second.',
-    of: ({ ms, sentBytes, receivedBytes }) => (ms ? ((sentBytes + receivedBytes) * 1_000) / ms : undefined)
+    of: ({ ms, sentBytes, receivedBytes }) =>
+      ms ? ((sentBytes + receivedBytes) * 1_000) / ms : undefined
   },
   traffic: {
     unit: '/s',
@@ -144,7 +145,17 @@ const MINUTE = 60_000
 const KINDS = ['lookup', 'get', 'put'] as const
 const STATISTIC = /^(?:mean|min|max|sd|p\d{1,2}(?:\.\d+)?|share\d{1,6})$/
 /** The quantities that are counts, and therefore support `shareN`. */
-const COUNTED = ['near', 'known', 'hops', 'requests', 'timeouts', 'holders', 'stored', 'entries', 'load']
+const COUNTED = [
+  'near',
+  'known',
+  'hops',
+  'requests',
+  'timeouts',
+  'holders',
+  'stored',
+  'entries',
+  'load'
+]
 
 /** The metrics that every run's summary has. */
 const ALWAYS = [
@@ -168,7 +179,11 @@ const ALWAYS = [
 const BY_KIND = [COUNT, 'success', 'latency.p50', 'latency.p99']
 
 const OF_OBJECTS = [
-  ['rows', '', 'Rows that measuring objects returned. With a column and a statistic: `rows.NAME.p50`.'],
+  [
+    'rows',
+    '',
+    'Rows that measuring objects returned. With a column and a statistic: `rows.NAME.p50`.'
+  ],
   ['collected', 'share', 'Measuring objects that the last collection could read.'],
   ['errors', '', 'Failures of the program’s handlers, including the warm-up.']
 ] as const
@@ -186,13 +201,17 @@ export const METRICS: readonly (readonly [name: string, unit: string, text: stri
 /** The error message for an unknown metric, with the valid names. Undefined if the metric exists. */
 export function metricFault(name: string): string | undefined {
   const { bare, quantity, statistic } = parts(name)
-  if (bare === COUNT || Object.hasOwn(SHARES, bare) || /^stale\.bucket\d{1,3}$/.test(bare)) return undefined
+  if (bare === COUNT || Object.hasOwn(SHARES, bare) || /^stale\.bucket\d{1,3}$/.test(bare))
+    return undefined
   if (OF_OBJECTS.some(([one]) => one === name)) return undefined
   const isOwn = quantity.startsWith('own.') || name.startsWith('rows.')
   const isKnown =
-    isOwn || Object.hasOwn(OF_LOOKUPS, quantity) || (Object.hasOwn(OF_NODES, quantity) && bare === name)
+    isOwn ||
+    Object.hasOwn(OF_LOOKUPS, quantity) ||
+    (Object.hasOwn(OF_NODES, quantity) && bare === name)
   const isCounted = isOwn || COUNTED.includes(quantity)
-  if (isKnown && STATISTIC.test(statistic) && (isCounted || !statistic.startsWith('share'))) return undefined
+  if (isKnown && STATISTIC.test(statistic) && (isCounted || !statistic.startsWith('share')))
+    return undefined
   if (isKnown)
     return `${quantity} needs a statistic: ${quantity}.mean, .min, .max, .sd, a percentile such as ${quantity}.p99${
       isCounted ? `, or the share with a number such as ${quantity}.share3` : ''
@@ -228,7 +247,10 @@ export function shown(name: string, value: number, within = 0): string {
 export function shownDifference(name: string, { mean, within = 0 }: Estimate): string {
   const { unit, factor } = readable(name, mean)
   const [, most] = boundsOf(name, Math.abs(mean))
-  const text = formatted(mean, within, { unit: unit === '%' ? 'points' : unit, factor }, [-most, most])
+  const text = formatted(mean, within, { unit: unit === '%' ? 'points' : unit, factor }, [
+    -most,
+    most
+  ])
   return mean > 0 ? `+${text}` : text
 }
 
@@ -241,9 +263,18 @@ function formatted(
   const [figure, error] = [value * factor, within * factor]
   // The interval determines the significant digits. 99.998 % must not be rounded to 100 %.
   const usual =
-    factor === 100 ? (value > 0.999 ? 3 : 2) : Math.abs(figure) >= 100 ? 0 : Math.abs(figure) >= 10 ? 1 : 3
+    factor === 100
+      ? value > 0.999
+        ? 3
+        : 2
+      : Math.abs(figure) >= 100
+        ? 0
+        : Math.abs(figure) >= 10
+          ? 1
+          : 3
   const needed = decimalsOf(Math.max(Math.abs(figure), error))
-  const digits = error === 0 ? Math.max(usual, needed) : Math.min(Math.max(3, needed + 1), decimalsOf(error))
+  const digits =
+    error === 0 ? Math.max(usual, needed) : Math.min(Math.max(3, needed + 1), decimalsOf(error))
   const text = (one: number, maximumFractionDigits = digits) =>
     one.toLocaleString('en-US', { maximumFractionDigits })
   const withUnit = (figures: string) => `${figures} ${unit}`.trimEnd()
@@ -268,7 +299,8 @@ type Interval = [low: number, high: number]
 /** The values that a metric can have. Only a user's own metrics can be negative, and no share of a whole exceeds 100 %. */
 export function boundsOf(metric: string, mean: number): Interval {
   const { quantity, statistic } = parts(metric)
-  const isOpen = /^(?:own|rows)\./.test(quantity) && !statistic.startsWith('share') && unitOf(metric) !== '%'
+  const isOpen =
+    /^(?:own|rows)\./.test(quantity) && !statistic.startsWith('share') && unitOf(metric) !== '%'
   const isShare = unitOf(metric) === '%' && quantity !== 'prediction' && mean <= 1
   return [isOpen || mean < 0 ? -Infinity : 0, isShare ? 1 : Infinity]
 }
@@ -290,14 +322,22 @@ function readable(name: string, value: number): { readonly unit: string; readonl
 }
 
 /** The unit as in tables, but with seconds for long latencies. */
-export function unitFor(metric: string, largest: number): { readonly unit: string; readonly factor: number } {
+export function unitFor(
+  metric: string,
+  largest: number
+): { readonly unit: string; readonly factor: number } {
   const usual = readable(metric, largest)
   return usual.unit === 'ms' && largest >= 5_000 ? { unit: 's', factor: 0.001 } : usual
 }
 
 export function unitOf(name: string): string {
   const { bare, quantity, statistic } = parts(name)
-  if (bare in SHARES || bare === 'collected' || quantity === 'stale' || statistic.startsWith('share'))
+  if (
+    bare in SHARES ||
+    bare === 'collected' ||
+    quantity === 'stale' ||
+    statistic.startsWith('share')
+  )
     return '%'
   const ending = /^(?:own|rows)\..+(Ms|Bytes|Share)$/.exec(quantity)?.[1]
   if (ending !== undefined) return { Ms: 'ms', Bytes: 'bytes' }[ending] ?? '%'
@@ -361,7 +401,8 @@ export class Tally {
   /** @param names metrics that the experiment asks for, besides those that every run has */
   digest(names: readonly string[]): Digest {
     const kinds = KINDS.filter((_, at) => (this.#lookups[at]?.size ?? 0) > 0)
-    const byKind = kinds.length < 2 ? [] : kinds.flatMap((kind) => BY_KIND.map((name) => `${kind}.${name}`))
+    const byKind =
+      kinds.length < 2 ? [] : kinds.flatMap((kind) => BY_KIND.map((name) => `${kind}.${name}`))
     const all = new Set([...ALWAYS, ...byKind, ...names])
     /** The sorted values of each quantity. `#metric` fills this, and `#curves` relies on it for the quantities in ALWAYS. */
     const sorted = new Map<string, Float64Array>()
@@ -372,7 +413,8 @@ export class Tally {
       if (value !== undefined && !Number.isNaN(value)) metrics[name] = significant(value, 10)
       const { kind, quantity } = parts(name)
       if (name in metrics && percentileOf(name) !== undefined)
-        samples[name] = sorted.get(kind === undefined ? quantity : `${kind}.${quantity}`)?.length ?? 0
+        samples[name] =
+          sorted.get(kind === undefined ? quantity : `${kind}.${quantity}`)?.length ?? 0
     }
     return { metrics, curves: this.#curves(sorted), timeline: this.#timeline.periods(), samples }
   }
@@ -396,7 +438,10 @@ export class Tally {
       const rates = this.#nodes[quantity] ?? []
       // Real nodes may not report what they have served.
       if (rates.length < this.#onlineTimes.length) return undefined
-      return sum(rates.map((rate, at) => rate * (this.#onlineTimes[at] as number))) / sum(this.#onlineTimes)
+      return (
+        sum(rates.map((rate, at) => rate * (this.#onlineTimes[at] as number))) /
+        sum(this.#onlineTimes)
+      )
     }
     const key = kind === undefined ? quantity : `${kind}.${quantity}`
     const numbers = sorted.get(key) ?? this.#sorted(columns, quantity)
@@ -435,7 +480,9 @@ export class Tally {
 class LookupColumns {
   readonly numbers: Columns = {}
   /** For each share: what the lookups have contributed, and how many of them count. */
-  readonly shares = Object.fromEntries(Object.keys(SHARES).map((name) => [name, { sum: 0, rows: 0 }]))
+  readonly shares = Object.fromEntries(
+    Object.keys(SHARES).map((name) => [name, { sum: 0, rows: 0 }])
+  )
   size = 0
 
   add(row: LookupRow): void {

@@ -81,11 +81,16 @@ function distribution(
     points: cdfOf(numbersOf(rowsOf(variant), of), factor),
     expected: expect.flatMap(({ metric, variants: names, value, isPublished }): Expected[] => {
       const y =
-        parts(metric).quantity === of && names.includes(variant.name) ? percentileOf(metric) : undefined
+        parts(metric).quantity === of && names.includes(variant.name)
+          ? percentileOf(metric)
+          : undefined
       return y === undefined || value === undefined ? [] : [{ x: value * factor, y, isPublished }]
     })
   }))
-  const x = { label: fieldLabel(of, unit, labels), isWhole: factor === 1 && all.every(Number.isInteger) }
+  const x = {
+    label: fieldLabel(of, unit, labels),
+    isWhole: factor === 1 && all.every(Number.isInteger)
+  }
   const y = { label: 'CDF of rows (%)', from: 0, to: 100 }
   return { note: 'The share of the rows with at most this value.', kind: 'lines', x, y, series }
 }
@@ -120,8 +125,16 @@ function against(variants: readonly Labelled[], labels: Labels, of: string, by: 
       .map(([x, group]) => ({ x, y: factor * mean(group.map(({ y }) => y)) }))
       .sort((one, other) => one.x - other.x)
   }))
-  const y = { label: labels.has(of) ? fieldLabel(of, unit, labels) : metricLabel(`${of}.mean`, unit) }
-  return { note: 'Means of the rows.', kind: axis.names ? 'points' : 'marked lines', x: axis, y, series }
+  const y = {
+    label: labels.has(of) ? fieldLabel(of, unit, labels) : metricLabel(`${of}.mean`, unit)
+  }
+  return {
+    note: 'Means of the rows.',
+    kind: axis.names ? 'points' : 'marked lines',
+    x: axis,
+    y,
+    series
+  }
 }
 
 /** The rows of one run that have both columns. Times count from its first row, so that runs can be pooled. */
@@ -145,15 +158,20 @@ function numericAxis(cells: readonly number[], column: string, labels: Labels): 
   const { unit, factor } = unitFor(isTime(column) ? 'latency' : column, most)
   const width = (most - least) / INTERVALS
   const isExact = distinct.length <= (isTime(column) ? 1 : INTERVALS)
-  const grouped = (value: number) => (isExact ? value : least + width * Math.round((value - least) / width))
+  const grouped = (value: number) =>
+    isExact ? value : least + width * Math.round((value - least) / width)
   const label =
-    isTime(column) && !labels.has(column) ? axisLabel('time', unit) : fieldLabel(column, unit, labels)
+    isTime(column) && !labels.has(column)
+      ? axisLabel('time', unit)
+      : fieldLabel(column, unit, labels)
   const isWhole = factor === 1 && distinct.every(Number.isInteger)
   return { axis: { label, isWhole }, placeOf: (cell) => factor * grouped(Number(cell)) }
 }
 
 function namedAxis(cells: readonly Cell[], label: string): Placed {
-  const byCount = [...Map.groupBy(cells, cellText)].sort(([, one], [, other]) => other.length - one.length)
+  const byCount = [...Map.groupBy(cells, cellText)].sort(
+    ([, one], [, other]) => other.length - one.length
+  )
   const places = new Map(byCount.slice(0, MAX_NAMES).map(([text], at) => [text, at]))
   // Node ids differ at their ends.
   const names = [...places.keys()].map((text) =>

@@ -87,7 +87,9 @@ function failureText({ event, code, message, count, objects }: FailureRow): stri
 /** The content of rows.csv and failures.csv, as far as the experiment has them. */
 export function objectTables(variants: readonly Variant[]): [file: string, content: string][] {
   const runs = variants.flatMap(({ name, results }) =>
-    results.flatMap(({ seed, objects }) => (objects === undefined ? [] : { run: [name, seed], ...objects }))
+    results.flatMap(({ seed, objects }) =>
+      objects === undefined ? [] : { run: [name, seed], ...objects }
+    )
   )
   if (runs.length === 0) return []
   const failures = runs.flatMap(({ run, failures }) =>

@@ -114,11 +114,13 @@ export function draw(given: Figure): string {
   const sideLabel = isRows ? [] : wrapped(y.label, tall + 20)
   const top = legendBox.height + 6
   const bottom =
-    top + (isRows ? Math.max(ROW, ...names.map(({ length }) => LINE * length + 4)) * names.length : tall)
+    top +
+    (isRows ? Math.max(ROW, ...names.map(({ length }) => LINE * length + 4)) * names.length : tall)
   const left = LINE * sideLabel.length + 7 + Math.max(...names.flat().map(widthOf))
   const inset = kind === 'lines' || kind === 'bars' ? 0 : INSET
   const right = WIDTH - Math.max(2, widthOf(horizontal.ticks.at(-1)?.label ?? '') / 2 + 1 - inset)
-  const across = (value: number) => left + inset + horizontal.shareOf(value) * (right - left - 2 * inset)
+  const across = (value: number) =>
+    left + inset + horizontal.shareOf(value) * (right - left - 2 * inset)
   const down = (value: number) =>
     isRows
       ? top + vertical.shareOf(value) * (bottom - top)
@@ -148,7 +150,11 @@ export function draw(given: Figure): string {
     ]),
     stroke(`M${text([left, top])}V${bottom}H${short(right)}`),
     ...footer(isRows ? y.label : x.label, (left + right) / 2, plotHeight - 3),
-    element('g', { transform: 'rotate(-90)' }, lines(sideLabel, [-(top + bottom) / 2, FONT], 'middle')),
+    element(
+      'g',
+      { transform: 'rotate(-90)' },
+      lines(sideLabel, [-(top + bottom) / 2, FONT], 'middle')
+    ),
     ...series.flatMap(({ points }, rank) =>
       kind === 'bars'
         ? bars(points, styleOf(rank), (rank - (series.length - 1) / 2) * barWidth, barWidth, place)
@@ -162,7 +168,10 @@ export function draw(given: Figure): string {
     ...keyBox.parts
   ]
   const size = { viewBox: `0 0 ${WIDTH} ${height}`, width: `${WIDTH}pt`, height: `${height}pt` }
-  const font = { 'font-family': "Helvetica, Arial, 'Liberation Sans', sans-serif", 'font-size': FONT }
+  const font = {
+    'font-family': "Helvetica, Arial, 'Liberation Sans', sans-serif",
+    'font-size': FONT
+  }
   return `${svgText(element('svg', { ...size, ...font, role: 'img' }, parts))}\n`
 }
 
@@ -172,7 +181,13 @@ export function dataOf({ x, y, series }: Figure): string {
   const cellOf = (value?: number) => (value === undefined ? '' : Number(value.toPrecision(6)))
   const ranking = ({ xInterval, variant, rank, success }: Point) =>
     isRanked
-      ? [cellOf(xInterval?.low), cellOf(xInterval?.high), cellOf(success), variant ?? '', rank ?? '']
+      ? [
+          cellOf(xInterval?.low),
+          cellOf(xInterval?.high),
+          cellOf(success),
+          variant ?? '',
+          rank ?? ''
+        ]
       : []
   const row = (name: string, kind: string, point: Point | Expected) => [
     name,
@@ -201,11 +216,16 @@ function withoutClutter(point: Point): Point {
 /** A number beside each point, and the key to these numbers. @param top where the key begins */
 function key(series: readonly Series[], settings: readonly string[], place: Placer, top: number) {
   const points = series.flatMap((one) => one.points)
-  const tagged = points.filter((one) => one.setting && (settings.length <= MAX_SETTINGS || !isOffLine(one)))
+  const tagged = points.filter(
+    (one) => one.setting && (settings.length <= MAX_SETTINGS || !isOffLine(one))
+  )
   const listed = settings.filter((setting) => tagged.some((one) => one.setting === setting))
   if (listed.length === 0) return { parts: [], height: 0 }
   const tags = placeTags(
-    tagged.map(({ x, y, setting = '' }) => ({ at: place(x, y), text: `${listed.indexOf(setting) + 1}` })),
+    tagged.map(({ x, y, setting = '' }) => ({
+      at: place(x, y),
+      text: `${listed.indexOf(setting) + 1}`
+    })),
     points.map(({ x, y }) => place(x, y)),
     TAG_FONT
   )
@@ -219,12 +239,19 @@ function key(series: readonly Series[], settings: readonly string[], place: Plac
   const entries = names.flatMap((name, at) => {
     const column = at % columns.length
     const label = wrapped(name, WIDTH)
-    const drawn = lines(label, [margin + sum(columns.slice(0, column)), top + height + FONT], 'start')
+    const drawn = lines(
+      label,
+      [margin + sum(columns.slice(0, column)), top + height + FONT],
+      'start'
+    )
     if (column === columns.length - 1 || at === names.length - 1) height += LINE * label.length
     return drawn
   })
   const numbers = tags.flatMap(({ at, text }) => lines([text], at, 'middle'))
-  return { parts: [element('g', { 'font-size': TAG_FONT }, numbers), ...entries], height: height + 2 }
+  return {
+    parts: [element('g', { 'font-size': TAG_FONT }, numbers), ...entries],
+    height: height + 2
+  }
 }
 
 function inDrawnUnit(figure: Figure): Figure {
@@ -237,7 +264,12 @@ function inDrawnUnit(figure: Figure): Figure {
   return { ...figure, x: { ...figure.x, label }, series }
 }
 
-function curve(points: readonly Point[], style: Style, kind: Figure['kind'], place: Placer): SvgElement[] {
+function curve(
+  points: readonly Point[],
+  style: Style,
+  kind: Figure['kind'],
+  place: Placer
+): SvgElement[] {
   const path = points
     .filter((point) => !isOffLine(point))
     .map(({ x, y, isAfterGap }, at) => `${at === 0 || isAfterGap ? 'M' : 'L'}${text(place(x, y))}`)
@@ -295,7 +327,9 @@ function expectation(
 ): SvgElement[] {
   if (y !== undefined) return [stroke(`M${text(place(x, y))}${DIAMOND}`, colour, 0.7)]
   return [low, high].flatMap((bound, at) =>
-    bound === undefined ? [] : [stroke(`M${text(place(x, bound))}${bracket(at === 0, isRows)}`, colour, 0.7)]
+    bound === undefined
+      ? []
+      : [stroke(`M${text(place(x, bound))}${bracket(at === 0, isRows)}`, colour, 0.7)]
   )
 }
 
@@ -322,7 +356,8 @@ function legend(series: readonly Series[], groups: readonly Group[], kind: Figur
   for (const [name, path] of Object.entries(ranked))
     if (series.some(({ points }) => points.some(({ rank }) => rank === name))) signs.set(name, path)
   const sample = (style: Style, [across, down]: Place): SvgElement[] => {
-    if (kind === 'bars' || style.isSwatch) return [bar(`M${text([across - 6, down - 3])}h12v6h-12z`, style)]
+    if (kind === 'bars' || style.isSwatch)
+      return [bar(`M${text([across - 6, down - 3])}h12v6h-12z`, style)]
     return [
       ...(kind === 'points' ? [] : [line(`M${text([across - 8, down])}h16`, style)]),
       ...(kind === 'lines' ? [] : [marker([across, down], style)])
@@ -348,7 +383,8 @@ function legend(series: readonly Series[], groups: readonly Group[], kind: Figur
       const column = at % columns.length
       const [across, down] = [margin + indent + sum(columns.slice(0, column)), height + 6]
       const label = wrapped(name, WIDTH - indent - SIGN - 4)
-      if (column === columns.length - 1 || at === entries.length - 1) height += LINE * label.length + 0.5
+      if (column === columns.length - 1 || at === entries.length - 1)
+        height += LINE * label.length + 0.5
       return [...sign([across + 9, down]), ...lines(label, [across + SIGN, down + 2.8], 'start')]
     })
     return [...heading, ...drawn]
@@ -377,7 +413,10 @@ function spaced({ ticks }: Scale, across: (value: number) => number): Scale['tic
     const some = ticks.filter((_, at) => at % stride === 0)
     const fits = some.slice(1).every((tick, at) => {
       const before = some[at] as typeof tick
-      return across(tick.value) - across(before.value) > (widthOf(tick.label) + widthOf(before.label)) / 2 + 3
+      return (
+        across(tick.value) - across(before.value) >
+        (widthOf(tick.label) + widthOf(before.label)) / 2 + 3
+      )
     })
     if (fits) return some
   }
@@ -409,7 +448,9 @@ function wrapped(label: string, width: number): string[] {
 
 function lines(all: readonly string[], [across, down]: Place, anchor: string): SvgElement[] {
   return all.map((words, at) =>
-    element('text', { x: short(across), y: short(down + at * LINE), 'text-anchor': anchor }, [words])
+    element('text', { x: short(across), y: short(down + at * LINE), 'text-anchor': anchor }, [
+      words
+    ])
   )
 }
 

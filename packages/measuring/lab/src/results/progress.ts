@@ -18,8 +18,14 @@ export class Progress {
   readonly #before: number
 
   /** @param finished the runs that have finished; `finish` adds to it */
-  constructor(tasks: readonly Task[], finished: Map<Task, Finished>, onChange: (progress: Progress) => void) {
-    this.#sizes = new Map(tasks.map((task) => [task, tasks.length === 1 ? 1 : sizeOf(task.settings)]))
+  constructor(
+    tasks: readonly Task[],
+    finished: Map<Task, Finished>,
+    onChange: (progress: Progress) => void
+  ) {
+    this.#sizes = new Map(
+      tasks.map((task) => [task, tasks.length === 1 ? 1 : sizeOf(task.settings)])
+    )
     this.#all = sum(this.#sizes.values())
     this.#finished = finished
     this.#onChange = onChange
@@ -69,11 +75,14 @@ export function sizeOf({ nodes, phases, overlay, churn }: Settings): number {
   const isMoving =
     churn.sessions.distribution !== 'none' || churn.rate !== undefined || churn.trace !== undefined
   const hasBuckets = overlay.protocol !== 'ring' && overlay.protocol !== 'chord'
-  const refreshes = isMoving && hasBuckets && overlay.refresh > 0 ? Math.log2(nodes) / overlay.refresh : 0
+  const refreshes =
+    isMoving && hasBuckets && overlay.refresh > 0 ? Math.log2(nodes) / overlay.refresh : 0
   return phases.reduce((sum, { duration, workload }) => {
     const asked =
       workload.lookups ??
-      (workload.rate === undefined ? (nodes * duration) / workload.every : (workload.rate * duration) / 1_000)
+      (workload.rate === undefined
+        ? (nodes * duration) / workload.every
+        : (workload.rate * duration) / 1_000)
     return sum + asked + nodes * refreshes * duration
   }, nodes / 5)
 }

@@ -67,7 +67,17 @@ export class LookupSampler {
       lookups: chosen.flatMap(([title, row]) => {
         if (row === undefined) return []
         const { key, at, ms, ok, from, lookup } = row
-        return [{ title, key, at, ms, ok, from: this.#ids[from] ?? '', steps: this.#steps.get(lookup) ?? [] }]
+        return [
+          {
+            title,
+            key,
+            at,
+            ms,
+            ok,
+            from: this.#ids[from] ?? '',
+            steps: this.#steps.get(lookup) ?? []
+          }
+        ]
       })
     }
   }
@@ -95,7 +105,11 @@ export function drawLookup(
     const ended = step.at - at
     const began = Math.max(0, ended - (step.ms ?? timeoutOf(settings)))
     const colour = { ...(step.ms === undefined ? SILENT : ANSWERED), fill: 'none' }
-    const line = element('path', { ...colour, pathLength: 1, d: `M${from.join(' ')}L${to.join(' ')}` })
+    const line = element('path', {
+      ...colour,
+      pathLength: 1,
+      d: `M${from.join(' ')}L${to.join(' ')}`
+    })
     const end = element('circle', { ...colour, r: 3, cx: to[0], cy: to[1] })
     if (isRecursive && step.ms !== undefined) from = to
     const times = { 'data-from': Math.round(began), 'data-to': Math.round(ended) }
@@ -134,7 +148,10 @@ function timeoutOf({ overlay }: Settings): number {
   return 'ms' in overlay.timeout ? overlay.timeout.ms : 0
 }
 
-function placer(key: string, { nodes, overlay }: Settings): (id: string) => readonly [x: number, y: number] {
+function placer(
+  key: string,
+  { nodes, overlay }: Settings
+): (id: string) => readonly [x: number, y: number] {
   const isCircle = overlay.protocol === 'chord'
   const target = position(key)
   // A lookup halves its distance about log2(nodes) times. The scale has room for two more, for nodes that are unusually near.

@@ -19,7 +19,11 @@ import {
 } from './summary.ts'
 import { notesOf, warningsOf } from './warnings.ts'
 
-export function reportOf(study: Study, figures: readonly Figure[], sections: readonly string[] = []): string {
+export function reportOf(
+  study: Study,
+  figures: readonly Figure[],
+  sections: readonly string[] = []
+): string {
   const { experiment, variants } = study
   const columns = columnsOf(study)
   return [
@@ -104,7 +108,11 @@ function expectations(study: Study): string {
     const advice = seedsAdvice(verdict)
     return [
       ...cells,
-      { html: marked('b', `${SIGNS[outcome]} ${outcome}`, outcome).html + escaped(advice && `: ${advice}`) }
+      {
+        html:
+          marked('b', `${SIGNS[outcome]} ${outcome}`, outcome).html +
+          escaped(advice && `: ${advice}`)
+      }
     ]
   })
   if (rows.length === 0) return ''
@@ -208,8 +216,14 @@ export function section(title: string, content: string, note = ''): string {
 type Cell = string | { readonly html: string }
 
 /** A cell with its text in an element. */
-export function marked(tag: 'b' | 'span', text: string, className?: string): { readonly html: string } {
-  return { html: svgText(element(tag, className === undefined ? {} : { class: className }, [text])) }
+export function marked(
+  tag: 'b' | 'span',
+  text: string,
+  className?: string
+): { readonly html: string } {
+  return {
+    html: svgText(element(tag, className === undefined ? {} : { class: className }, [text]))
+  }
 }
 
 export function table(names: readonly string[], rows: readonly (readonly Cell[])[]): string {

@@ -6,7 +6,14 @@
 //   runs/ID.json           its metrics, curves and objects' rows; it appears last, so a run counts only if it is complete
 //
 // The id is a hash of everything that determines the result: the version of Halley, the variant, its settings, the seed and the data files.
-import { closeSync, createReadStream, existsSync, openSync, renameSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  createReadStream,
+  existsSync,
+  openSync,
+  renameSync,
+  writeFileSync
+} from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { createGunzip, gzipSync } from 'node:zlib'

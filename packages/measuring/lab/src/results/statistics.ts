@@ -47,7 +47,11 @@ export function estimate(runs: readonly number[]): Estimate {
 }
 
 /** How many runs with the same deviation give an interval whose half width is below `margin`. Undefined if `most` are too few. */
-export function runsNeeded(runs: readonly number[], margin: number, most: number): number | undefined {
+export function runsNeeded(
+  runs: readonly number[],
+  margin: number,
+  most: number
+): number | undefined {
   const spread = deviation(runs)
   let [few, enough] = [runs.length, most]
   if (few >= enough || halfWidth(spread, enough) >= margin) return undefined
@@ -70,7 +74,10 @@ export function pairedDifference(ours: readonly number[], theirs: readonly numbe
   if (found.within === undefined) return found
   const error = deviation(differences) / Math.sqrt(differences.length)
   if (error === 0) return { ...found, chance: found.mean === 0 ? 1 : 0 }
-  return { ...found, chance: 1 - studentWithin(Math.abs(found.mean) / error, differences.length - 1) }
+  return {
+    ...found,
+    chance: 1 - studentWithin(Math.abs(found.mean) / error, differences.length - 1)
+  }
 }
 
 /**

@@ -80,10 +80,15 @@ function gridOf(series: readonly Named[]): Styled | undefined {
   if (best === undefined) return undefined
   const { pairs, colours, patterns } = best
   return {
-    styles: pairs.map(([one, other]) => styleOf(colourOf(colours.indexOf(one)), patterns.indexOf(other))),
+    styles: pairs.map(([one, other]) =>
+      styleOf(colourOf(colours.indexOf(one)), patterns.indexOf(other))
+    ),
     groups: [
       titled(
-        colours.map((name, rank) => ({ name, style: { ...styleOf(colourOf(rank), 0), isSwatch: true } }))
+        colours.map((name, rank) => ({
+          name,
+          style: { ...styleOf(colourOf(rank), 0), isSwatch: true }
+        }))
       ),
       { title: '', entries: patterns.map((name, rank) => ({ name, style: styleOf('#555', rank) })) }
     ]
@@ -101,7 +106,9 @@ function titled(entries: Group['entries']): Group {
 
 /** `k =` if all names are values of k, and otherwise nothing. */
 function fieldOf(names: readonly string[]): string {
-  const [first = '', ...others] = names.map((name) => /^[^=]{1,30}=(?=[^=]*$)/.exec(name)?.[0] ?? '')
+  const [first = '', ...others] = names.map(
+    (name) => /^[^=]{1,30}=(?=[^=]*$)/.exec(name)?.[0] ?? ''
+  )
   return others.every((one) => one === first) ? first : ''
 }
 
@@ -117,6 +124,8 @@ function onScale(share: number): string {
   const place = share * (SCALE.length - 1)
   const bytesOf = (at: number) => Buffer.from((SCALE[at] as string).slice(1), 'hex')
   const [dark, light] = [bytesOf(Math.floor(place)), bytesOf(Math.ceil(place))]
-  const mixed = dark.map((byte, at) => Math.round(byte + ((light[at] as number) - byte) * (place % 1)))
+  const mixed = dark.map((byte, at) =>
+    Math.round(byte + ((light[at] as number) - byte) * (place % 1))
+  )
   return `#${Buffer.from(mixed).toString('hex')}`
 }

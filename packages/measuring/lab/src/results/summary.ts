@@ -9,7 +9,13 @@ import type { DataSummary } from '../overlay/data-file.ts'
 import type { ObjectResults } from '../rows.ts'
 import { boundsOf, type Digest, intervalOf } from './metrics.ts'
 import type { Scene } from './replay.ts'
-import { type Difference, type Estimate, estimate, pairedDifference, runsNeeded } from './statistics.ts'
+import {
+  type Difference,
+  type Estimate,
+  estimate,
+  pairedDifference,
+  runsNeeded
+} from './statistics.ts'
 
 /** One run, and what was measured in it. */
 export interface Result extends Digest {
@@ -49,12 +55,20 @@ export function variantsOf(
   runs: readonly ExperimentRun[],
   finished: readonly Omit<Result, 'seed'>[]
 ): Variant[] {
-  const all = runs.map((run, at) => ({ ...run, result: { ...finished[at], seed: run.seed } as Result }))
+  const all = runs.map((run, at) => ({
+    ...run,
+    result: { ...finished[at], seed: run.seed } as Result
+  }))
   return [...Map.groupBy(all, ({ variant }) => variant)].map(([name, own]) => {
     const { settings, swept } = own[0] as ExperimentRun
     // The results state the size of the network that ran, which a trace decides.
     const nodes = own[0]?.result.data?.find(({ of }) => of === 'churn')?.online ?? settings.nodes
-    return { name, settings: { ...settings, nodes }, swept, results: own.map(({ result }) => result) }
+    return {
+      name,
+      settings: { ...settings, nodes },
+      swept,
+      results: own.map(({ result }) => result)
+    }
   })
 }
 
@@ -132,7 +146,10 @@ export interface Verdict {
   readonly seedsNeeded?: number
 }
 
-export function verdictsOf({ experiment, variants }: Pick<Study, 'experiment' | 'variants'>): Verdict[] {
+export function verdictsOf({
+  experiment,
+  variants
+}: Pick<Study, 'experiment' | 'variants'>): Verdict[] {
   return experiment.expect.flatMap((expectation) =>
     variants
       .filter(({ name }) => expectation.variants.includes(name))
@@ -152,14 +169,22 @@ function judge(
   const isMet = from >= low && to <= high
   // Some seeds may not have measured the metric.
   const seedsPerValue = results.length / values.length
-  if (within === undefined) return { found, outcome: 'undecided', isMet, seedsNeeded: 2 * seedsPerValue }
+  if (within === undefined)
+    return { found, outcome: 'undecided', isMet, seedsNeeded: 2 * seedsPerValue }
   if (isMet) return { found, outcome: 'met', isMet }
   if (to <= low || from >= high) return { found, outcome: 'missed', isMet }
   // A bound that the metric cannot cross needs no margin.
   const [least, most] = boundsOf(metric, mean)
-  const margins = [low, high].filter((one) => one > least && one < most).map((one) => Math.abs(mean - one))
+  const margins = [low, high]
+    .filter((one) => one > least && one < most)
+    .map((one) => Math.abs(mean - one))
   const runs = runsNeeded(values, Math.min(...margins), MAX_RUNS)
-  return { found, outcome: 'undecided', isMet, ...(runs && { seedsNeeded: Math.ceil(runs * seedsPerValue) }) }
+  return {
+    found,
+    outcome: 'undecided',
+    isMet,
+    ...(runs && { seedsNeeded: Math.ceil(runs * seedsPerValue) })
+  }
 }
 
 /** What an undecided verdict needs. Empty for the others. */
@@ -189,7 +214,8 @@ export function csvOf(variants: readonly Variant[]): string {
 
 /** Rows as CSV. Every CSV file of the lab is written by this function, so none holds a formula. */
 export function tableOf(rows: readonly (readonly (string | number | undefined)[])[]): string {
-  const written = (cell: string | number = '') => (typeof cell === 'number' ? cell : quoted(inert(cell)))
+  const written = (cell: string | number = '') =>
+    typeof cell === 'number' ? cell : quoted(inert(cell))
   return rows.map((row) => `${row.map(written).join(',')}\n`).join('')
 }
 

@@ -13,11 +13,18 @@ const DISTANCE = 7.5
 const DIRECTIONS = [7, 5, 1, 3, 6, 0, 4, 2]
 
 /** Moves each tag from its point to the middle of its baseline, on the side with the most room. */
-export function placeTags(tags: readonly Tag[], markers: readonly Place[], fontSize: number): Tag[] {
+export function placeTags(
+  tags: readonly Tag[],
+  markers: readonly Place[],
+  fontSize: number
+): Tag[] {
   const taken = [...markers]
   // Any side that is clear counts the same, so most tags are on the first.
   const roomAt = ([x, y]: Place) =>
-    taken.reduce((least, [across, down]) => Math.min(least, Math.hypot(across - x, down - y)), DISTANCE - 0.1)
+    taken.reduce(
+      (least, [across, down]) => Math.min(least, Math.hypot(across - x, down - y)),
+      DISTANCE - 0.1
+    )
   return tags.map(({ at: [x, y], text }) => {
     const sides = DIRECTIONS.map((eighths): Place => {
       const angle = (eighths * Math.PI) / 4

@@ -15,8 +15,12 @@ export async function runOnThreads(
   progress: Progress,
   signal: AbortSignal
 ): Promise<void> {
-  const rest = tasks.toSorted((one, other) => sizeOf(other.settings) - sizeOf(one.settings)).values()
-  const files = new Set(tasks.map(({ settings }) => settings.overlay.protocol).filter(isProtocolFile))
+  const rest = tasks
+    .toSorted((one, other) => sizeOf(other.settings) - sizeOf(one.settings))
+    .values()
+  const files = new Set(
+    tasks.map(({ settings }) => settings.overlay.protocol).filter(isProtocolFile)
+  )
   const workerData = new Map([...files].map((path) => [path, compiledProtocol(path)]))
   const failed = new AbortController()
   const stopped = AbortSignal.any([signal, failed.signal])
@@ -37,7 +41,12 @@ export async function runOnThreads(
   stopped.throwIfAborted()
 }
 
-function runOn(worker: Worker, task: Task, progress: Progress, stopped: AbortSignal): Promise<Finished> {
+function runOn(
+  worker: Worker,
+  task: Task,
+  progress: Progress,
+  stopped: AbortSignal
+): Promise<Finished> {
   const { promise, resolve, reject } = Promise.withResolvers<Finished>()
   const fail = (error: unknown) => reject(stopped.aborted ? stopped.reason : failureOf(task, error))
   const onMessage = (message: Message) => {

@@ -54,7 +54,10 @@ export class Timeline {
       const from = to
       to += duration
       if (!measured) return []
-      const means = FOLLOWED_METRICS.map((metric, column) => [metric, this.#means(column, from, duration)])
+      const means = FOLLOWED_METRICS.map((metric, column) => [
+        metric,
+        this.#means(column, from, duration)
+      ])
       return [{ phase, from, to, means: Object.fromEntries(means) }]
     })
   }

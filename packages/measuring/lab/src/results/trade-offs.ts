@@ -33,7 +33,9 @@ export function tradeOffs(
   metrics: Metrics,
   tuned: readonly string[]
 ): Figure | undefined {
-  const measured = variants.filter((one) => estimateOf(one, metrics.x) && estimateOf(one, metrics.y))
+  const measured = variants.filter(
+    (one) => estimateOf(one, metrics.x) && estimateOf(one, metrics.y)
+  )
   if (measured.length === 0) return undefined
   const [x, y] = [axisOf(metrics.x, measured, labels), axisOf(metrics.y, measured, labels)]
   const beats = (one: Place, other: Place): boolean => {
@@ -64,7 +66,11 @@ export function tradeOffs(
       return all.some(isBetter) ? 'best of its series' : 'best of all'
     }
     const words = variantLabels(members[0] as Variant, labels, tuned)
-    return { name: words.join(', '), parts: words, points: own.map((one) => ({ ...one, rank: rankOf(one) })) }
+    return {
+      name: words.join(', '),
+      parts: words,
+      points: own.map((one) => ({ ...one, rank: rankOf(one) }))
+    }
   })
   return {
     name: `${metrics.y}-against-${metrics.x}`,
@@ -117,7 +123,8 @@ function axisOf(metric: string, variants: readonly Variant[], labels: Labels) {
   const of = (variant: Variant) => {
     const found = estimateOf(variant, metric)!
     const [low, high] = intervalOf(metric, found)
-    const interval = found.within === undefined ? undefined : { low: low * factor, high: high * factor }
+    const interval =
+      found.within === undefined ? undefined : { low: low * factor, high: high * factor }
     return { mean: found.mean * factor, interval }
   }
   const axis: Axis = { label: metricLabel(metric, unit, labels), scale }

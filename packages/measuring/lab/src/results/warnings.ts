@@ -42,7 +42,9 @@ export function warningsOf(study: Study): Warning[] {
   const reported = [...new Set([...columnsOf(study), ...asked])]
   const present = metricsOf(variants.flatMap(({ results }) => results))
   const unmeasured = asked.filter((metric) => !present.includes(metric)).map(withoutValue)
-  const empty = (experiment.plots ?? []).filter((plot) => figureOf(plot, study) === undefined).map(leftOut)
+  const empty = (experiment.plots ?? [])
+    .filter((plot) => figureOf(plot, study) === undefined)
+    .map(leftOut)
   const unknownColumns = missingColumns(study).map(
     (text): Finding => ({ kind: 'samples', subject: text, text })
   )
@@ -68,16 +70,16 @@ export function warningsOf(study: Study): Warning[] {
       ...empty
     ].map((finding) => ({ ...finding, variant: variant.name }))
   )
-  const ofVariants = [...Map.groupBy(findings, ({ kind, subject }) => `${kind} ${subject}`).values()].map(
-    (alike) => {
-      const { kind, text } = alike[0] as Finding
-      const names = [...new Set(alike.map(({ variant }) => variant))]
-      const [first, ...others] = names
-      const rest = others.length > MAX_NAMED ? `${others.length} more variants` : others.join(', ')
-      const where = variants.length === 1 ? '' : `${first}${rest && ` (likewise ${rest})`}: `
-      return { kind, variants: names, text: where + text }
-    }
-  )
+  const ofVariants = [
+    ...Map.groupBy(findings, ({ kind, subject }) => `${kind} ${subject}`).values()
+  ].map((alike) => {
+    const { kind, text } = alike[0] as Finding
+    const names = [...new Set(alike.map(({ variant }) => variant))]
+    const [first, ...others] = names
+    const rest = others.length > MAX_NAMED ? `${others.length} more variants` : others.join(', ')
+    const where = variants.length === 1 ? '' : `${first}${rest && ` (likewise ${rest})`}: `
+    return { kind, variants: names, text: where + text }
+  })
   const all = variants.map(({ name }) => name)
   return [...caveats.map((text): Warning => ({ kind: 'run', variants: all, text })), ...ofVariants]
 }
@@ -105,17 +107,25 @@ export function shortfallOf(study: Study): string | undefined {
 }
 
 /** A sentence for each column that the file names, and that no row has a value for. */
-function missingColumns({ experiment: { measure, expect, plots = [] }, variants }: Study): string[] {
+function missingColumns({
+  experiment: { measure, expect, plots = [] },
+  variants
+}: Study): string[] {
   const named = [
     ...measure,
     ...expect.map(({ metric }) => metric),
     ...plots.flatMap(({ of, x = of }) => [of, x])
   ]
   const rows = variants.flatMap(rowsOf)
-  return [...new Set(named.filter((name) => name.startsWith('rows.')).map((name) => partsOf(name).quantity))]
+  return [
+    ...new Set(
+      named.filter((name) => name.startsWith('rows.')).map((name) => partsOf(name).quantity)
+    )
+  ]
     .filter((column) => rows.every((row) => cellAt(row, column) === null))
     .map(
-      (column) => `${column} is in no collected row (columns: ${columnNames(variants).join(', ') || 'none'})`
+      (column) =>
+        `${column} is in no collected row (columns: ${columnNames(variants).join(', ') || 'none'})`
     )
 }
 
@@ -145,13 +155,19 @@ function depthsDiffer({ name, settings }: Variant, { experiment, variants }: Stu
   const texts: string[] = []
   const ignored = experiment.ignored?.get(name) ?? []
   const who = settings.depth === 'nodes' ? 'Whole nodes ignore' : 'The model of the overlay ignores'
-  if (ignored.length > 0) texts.push(`${who} ${ignored.join(', ')}, so the depths are not compared alike.`)
+  if (ignored.length > 0)
+    texts.push(`${who} ${ignored.join(', ')}, so the depths are not compared alike.`)
   const hasObjects = ({ phases }: Settings) => phases.some(({ workload }) => workload.objects > 0)
   const others = variants
     .map((one) => one.settings)
     .filter((one) => one.depth !== settings.depth && hasObjects(one))
   const [own, theirs] = [copiesOf(settings), [...new Set(others.map(copiesOf))]]
-  if (settings.depth === 'overlay' && hasObjects(settings) && theirs.length > 0 && !theirs.includes(own))
+  if (
+    settings.depth === 'overlay' &&
+    hasObjects(settings) &&
+    theirs.length > 0 &&
+    !theirs.includes(own)
+  )
     texts.push(
       `Copies of an object: ${own} in the model (overlay.replicas), but ${theirs.join(' or ')} in whole nodes (quorum.n).`
     )
@@ -166,7 +182,8 @@ function replacedByTrace({ name, settings }: Variant, { experiment }: Study): Fi
 }
 
 function neverSteady({ settings: { phases, nodes } }: Variant): Finding[] {
-  if (phases.every(({ churn }) => churn.start === 'fresh' || hasSteadyState(churn, nodes))) return []
+  if (phases.every(({ churn }) => churn.start === 'fresh' || hasSteadyState(churn, nodes)))
+    return []
   const text =
     'This churn has no steady state, because its sessions or absences have no finite mean. So it starts fresh, and slows down as the run continues. Write churn.start: fresh, or a Pareto shape above 1.'
   return [{ kind: 'drift', subject: 'start', text }]
@@ -196,7 +213,9 @@ function adviceFor(
   if (!canDecay || !drift.startsWith('success falls'))
     return 'The network has not settled: give it a longer warm-up (warmup, or a phase with measured: no).'
   const remedy =
-    depth === 'nodes' ? 'Give them more copies (quorum.n).' : 'Store them again (workload.republish).'
+    depth === 'nodes'
+      ? 'Give them more copies (quorum.n).'
+      : 'Store them again (workload.republish).'
   return `Objects are probably being lost or left behind as nodes change, and more warm-up would lose more. ${remedy}`
 }
 
@@ -209,7 +228,8 @@ export function driftOf(metric: Followed, parts: readonly (number | null)[]): st
   if (values.length < MIN_PARTS) return undefined
   const third = Math.floor(values.length / 3)
   const [early, late] = [mean(values.slice(0, third)), mean(values.slice(-third))]
-  const variance = mean(values.slice(1).map((value, at) => (value - (values[at] as number)) ** 2)) / 2
+  const variance =
+    mean(values.slice(1).map((value, at) => (value - (values[at] as number)) ** 2)) / 2
   const error = Math.sqrt((2 * variance) / third)
   const least = metric === 'success' ? DRIFT.success : DRIFT.share * mean(values)
   if (Math.abs(late - early) <= Math.max(least, DRIFT.errors * error)) return undefined
@@ -217,7 +237,8 @@ export function driftOf(metric: Followed, parts: readonly (number | null)[]): st
 }
 
 function emptyRuns({ results, settings }: Variant): Finding[] {
-  if (results.every(({ metrics }) => metrics.lookups !== 0 || Object.keys(metrics).length > 1)) return []
+  if (results.every(({ metrics }) => metrics.lookups !== 0 || Object.keys(metrics).length > 1))
+    return []
   const advice =
     settings.churn.trace === undefined
       ? ''

@@ -37,7 +37,8 @@ export async function traceOf(
   const found = await findLine(folder, number)
   if (found === undefined) return undefined
   const { row } = found
-  if (on !== 'sim') throw fail(`${folder} has measurements of real processes, which cannot be repeated`)
+  if (on !== 'sim')
+    throw fail(`${folder} has measurements of real processes, which cannot be repeated`)
   if (halley !== about.version)
     throw fail(
       `these are results of Halley ${halley}; this is ${about.version}, which may simulate other lookups`
@@ -82,7 +83,9 @@ async function findLine(folder: string, number: number | undefined) {
     if (number === undefined ? !row.ok : lines === number) return { number: lines, row }
   }
   if (number === undefined) return undefined
-  throw new LabError('RESULTS_INVALID', `there is no lookup ${number}: ${folder} has ${lines}`, { folder })
+  throw new LabError('RESULTS_INVALID', `there is no lookup ${number}: ${folder} has ${lines}`, {
+    folder
+  })
 }
 
 /** Requests beyond this number are counted but not listed. */
@@ -108,7 +111,9 @@ export function explainLookup({ number, row, steps, wanted, isOneEnough }: Looku
     `Lookup ${number} (${row.variant}, seed ${row.seed}): ${time(at)} after the start, node ${from} ${aim[kind]} ${short(key)}.`,
     end,
     '',
-    ...(shownSteps.length > 0 ? ['Its requests, each at the time when it ended:', ...shownSteps] : []),
+    ...(shownSteps.length > 0
+      ? ['Its requests, each at the time when it ended:', ...shownSteps]
+      : []),
     ...(omitted > 0 ? [`  ${plural(omitted, 'more request')}.`] : []),
     ...(shownSteps.length > 0 ? [''] : []),
     ...explainAdversaries(steps),
@@ -175,7 +180,8 @@ const CHANGED = 'That changed while it ran: what it reached did not count at the
 
 const CAUSES = {
   left: 'left while the lookup ran',
-  displaced: 'not responsible for the key, while nearer nodes lack the object (see workload.republish)',
+  displaced:
+    'not responsible for the key, while nearer nodes lack the object (see workload.republish)',
   successors: 'the nearest node that it reached had an outdated list of successors'
 }
 
@@ -193,7 +199,9 @@ function plural(count: number, one: string): string {
 }
 
 function ordinal(place: number): string {
-  const ending = /1[123]$/.test(String(place)) ? 'th' : (['th', 'st', 'nd', 'rd'][place % 10] ?? 'th')
+  const ending = /1[123]$/.test(String(place))
+    ? 'th'
+    : (['th', 'st', 'nd', 'rd'][place % 10] ?? 'th')
   return `${place}${ending}`
 }
 

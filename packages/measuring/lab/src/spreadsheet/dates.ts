@@ -12,12 +12,12 @@ interface WrittenDate {
   readonly hasShortYear: boolean
 }
 
-const MONTHS = 'january february march april may june july august september october november december'.split(
-  ' '
-)
+const MONTHS =
+  'january february march april may june july august september october november december'.split(' ')
 
 /** Three parts, the first separator and the time: `2024-01-31`, `31.1.2024`, `jan 31, 2024 2:30 pm`. */
-const DAY = /^([a-z]{3,}|\d{4}|\d\d?)([-/. ]) ?([a-z]{3,}|\d\d?)[-/., ] ?(\d{4}|\d\d?)(?:(?:t|,? )(.+))?$/
+const DAY =
+  /^([a-z]{3,}|\d{4}|\d\d?)([-/. ]) ?([a-z]{3,}|\d\d?)[-/., ] ?(\d{4}|\d\d?)(?:(?:t|,? )(.+))?$/
 const TIME =
   /^(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?(?: ?([ap])m)?(?: ?([-+])(\d\d):?(\d\d)?)?(?: ?(?:z|utc|gmt))?$/
 const DAY_MS = 86_400_000
@@ -44,18 +44,32 @@ export function parseDate(cell: string): WrittenDate | undefined {
 /** NaN if there is no such day. @param month its number, or the beginning of its name */
 function midnightOf(year: string, month: string, day: string): number {
   const century = Number(year) < 70 ? '20' : '19'
-  const monthIndex = /\d/.test(month) ? Number(month) - 1 : MONTHS.findIndex((name) => name.startsWith(month))
+  const monthIndex = /\d/.test(month)
+    ? Number(month) - 1
+    : MONTHS.findIndex((name) => name.startsWith(month))
   const date = new Date(0)
   date.setUTCFullYear(Number(year.padStart(4, century)), monthIndex, Number(day))
   // JavaScript turns February 30 into a day in March.
-  return date.getUTCMonth() === monthIndex && date.getUTCDate() === Number(day) ? date.getTime() : Number.NaN
+  return date.getUTCMonth() === monthIndex && date.getUTCDate() === Number(day)
+    ? date.getTime()
+    : Number.NaN
 }
 
 /** The milliseconds since midnight in UTC, or NaN if there is no such time. */
 function timeOf(text: string): number {
-  const [, hour, minutes, seconds = '0', fraction = '', half, sign, zoneHours = '0', zoneMinutes = '0'] =
-    TIME.exec(text) ?? []
-  const wholeSeconds = 3_600 * hourOfDay(Number(hour), half) + 60 * Number(minutes) + Number(seconds)
+  const [
+    ,
+    hour,
+    minutes,
+    seconds = '0',
+    fraction = '',
+    half,
+    sign,
+    zoneHours = '0',
+    zoneMinutes = '0'
+  ] = TIME.exec(text) ?? []
+  const wholeSeconds =
+    3_600 * hourOfDay(Number(hour), half) + 60 * Number(minutes) + Number(seconds)
   const localMs = 1_000 * wholeSeconds + Number(fraction.padEnd(3, '0').slice(0, 3))
   const zoneMs = 60_000 * (60 * Number(zoneHours) + Number(zoneMinutes))
   // ISO 8601 allows 24:00, and a leap second.

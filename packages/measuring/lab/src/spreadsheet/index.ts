@@ -2,4 +2,11 @@
 // their cells, and values.ts reads the numbers, dates and flags in them.
 
 export { findHeader, isAlike, type Row, type Start, streamRows, TableError } from './table.ts'
-export { booleanOf, CellError, type Column, dateColumn, hasShortYear, numberColumn } from './values.ts'
+export {
+  booleanOf,
+  CellError,
+  type Column,
+  dateColumn,
+  hasShortYear,
+  numberColumn
+} from './values.ts'

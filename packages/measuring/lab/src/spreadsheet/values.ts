@@ -41,8 +41,10 @@ export function numberColumn(separator: string, mark?: DecimalMark): Column<stri
     parse: plainNumber,
     // Spreadsheets write semicolons where the comma is the decimal mark, so there 1.250 may be 1250.
     usual: (cell) => (cell.includes('.') && separator !== ';' ? 'point' : undefined),
-    invalid: 'is no number such as 1234.5; format the column as plain numbers, without signs such as % or $',
-    ambiguous: 'may have decimals or a thousands separator; remove the separator, or add a 0 to the decimals'
+    invalid:
+      'is no number such as 1234.5; format the column as plain numbers, without signs such as % or $',
+    ambiguous:
+      'may have decimals or a thousands separator; remove the separator, or add a 0 to the decimals'
   })
 }
 
@@ -96,7 +98,9 @@ function columnOf<T, Notation extends string>(
     const isUsuallyRival = named === undefined && usual?.(cell) === rival
     if (value !== undefined && !isUsuallyRival) return value
     if (parse(cell, rival) === undefined) return value ?? refuse(invalid)
-    return refuse(`has ${notations[rival]}, but its column has ${notations[known]}; use one notation`)
+    return refuse(
+      `has ${notations[rival]}, but its column has ${notations[known]}; use one notation`
+    )
   }
   return { learn, read }
 }

@@ -51,7 +51,8 @@ export const acknowledged: Checker = (story, plan) => {
     if (success?.op !== 'put' || tag === undefined) return []
     const dot = success.dots.at(-1)
     const { key } = operation.request
-    if (dot === undefined || isSafe(operation, dot) || isLossExcused(story, plan, key, dot)) return []
+    if (dot === undefined || isSafe(operation, dot) || isLossExcused(story, plan, key, dot))
+      return []
     const lost = lostHolders(story, key, dot)
     const missing = tags.isHeld(key, tag) ? 'cannot be read, though a disk has it' : 'is lost'
     const message = `${tag}, acknowledged by call ${operation.call} as ${nameOf(key, dot)}, ${missing}; lost holders: ${lost.join(' ') || 'none'}`
@@ -65,21 +66,34 @@ export function isLossExcused(story: Story, plan: Plan, key: Key, dot: Dot): boo
   if (lost.length === 0) return false
   if (lost.length >= quorumOf(plan, key).w) return true
   const absences = new Absences(story, plan)
-  const others = [...story.nodes].filter((node) => !lost.includes(node) && everHeld(story, node, key, dot))
+  const others = [...story.nodes].filter(
+    (node) => !lost.includes(node) && everHeld(story, node, key, dot)
+  )
   return others.length > 0 && others.every((node) => absences.wasAway(node))
 }
 
 /** Whether the coordinator's clock had reached `time`, and it had no way to compare that clock with another since its start. */
-function ranOnUncheckedClock(story: Story, plan: Plan, operation: Operation, time: Millis): boolean {
+function ranOnUncheckedClock(
+  story: Story,
+  plan: Plan,
+  operation: Operation,
+  time: Millis
+): boolean {
   const coordinator = successOf(operation)?.coordinator
   const endedAt = endOf(operation)
-  if (coordinator === undefined || story.clocks.earliest(coordinator, endedAt, endedAt) < time) return false
+  if (coordinator === undefined || story.clocks.earliest(coordinator, endedAt, endedAt) < time)
+    return false
   if (hasComparedClock(story, coordinator, operation.askedAt, endedAt)) return false
   return !wasPongInFlight(story, plan, operation, coordinator)
 }
 
 /** Whether another home answered a ping that the coordinator had sent before the request. A read of that home would have waited for the pong. */
-function wasPongInFlight(story: Story, plan: Plan, operation: Operation, coordinator: NodeId): boolean {
+function wasPongInFlight(
+  story: Story,
+  plan: Plan,
+  operation: Operation,
+  coordinator: NodeId
+): boolean {
   const { links, node: options } = plan.world
   if (!links.ordered || options.quorum.n === 1) return false
   const homes = homesOf(story, plan, operation.request.key)
@@ -96,7 +110,11 @@ function wasPongInFlight(story: Story, plan: Plan, operation: Operation, coordin
       homes.includes(event.to)
     )
       pings.add(`${event.to} ${message.id}`)
-    if (event.type === 'received' && message.type === 'pong' && pings.has(`${event.from} ${message.id}`))
+    if (
+      event.type === 'received' &&
+      message.type === 'pong' &&
+      pings.has(`${event.from} ${message.id}`)
+    )
       return at < operation.askedAt + options.replicaTimeoutMs
   }
   return false
@@ -115,7 +133,11 @@ function hasEndedAsRival({ stores, clocks, endedAt }: Story, key: Key, dot: Dot)
 }
 
 /** Returns a function that finds out whether a write is safe: it can be read, has expired, or was superseded by a safe write. */
-function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Operation, dot: Dot) => boolean {
+function safetyOfWrites(
+  story: Story,
+  plan: Plan,
+  tags: TagHistory
+): (write: Operation, dot: Dot) => boolean {
   const lateAttempts = overtaken(story)
   const verdicts = new Map<string, boolean>()
   const byKey = Map.groupBy(story.operations, ({ request }) => request.key)
@@ -161,7 +183,9 @@ function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Ope
       .get(request.key)
       ?.some(
         (one) =>
-          one.request.op === 'put' && one.request.code !== undefined && one.request.expiresAt === expiresAt
+          one.request.op === 'put' &&
+          one.request.code !== undefined &&
+          one.request.expiresAt === expiresAt
       )
     return isAskedFor ? expiresAt : undefined
   }
@@ -178,7 +202,8 @@ function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Ope
     // The test object `once` (world/programs.ts) deletes itself when it is read.
     if (request.op === 'get') return program === 'once'
     if (request.op === 'delete') {
-      const meant = request.context === undefined ? mayFollow(by, write, dot) : covers(request.context)
+      const meant =
+        request.context === undefined ? mayFollow(by, write, dot) : covers(request.context)
       // A tombstone has to cover the write (its "burial"), unless this run prunes entries of vectors, so that it may not cover it any more.
       return meant && (tags.burialOf(key, dot) !== undefined || forgetsWithin(EVER_MS, plan))
     }
@@ -190,7 +215,8 @@ function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Ope
       if (MERGING.has(program) || !request.update || !isCovered || !isSibling) return false
     } else {
       // No get of `failing` succeeds, so its tags cannot be seen.
-      const hasSeen = isCovered && (program === 'failing' || tags.hadSeen(by.client, key, tag, by.askedAt))
+      const hasSeen =
+        isCovered && (program === 'failing' || tags.hadSeen(by.client, key, tag, by.askedAt))
       if (!hasSeen && !overwrites(by, write, dot)) return false
     }
     // A version that was superseded within a shared commit has reached no disk, so only its answer names it.
@@ -214,7 +240,8 @@ function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Ope
     if (request.op !== 'put' || tag === undefined || request.code !== undefined) return false
     // An update replaces a plain value only as a put does.
     const found = tags.versionsOf(request.key, tagOf(write.request) as string)
-    const isForCode = request.update === true && found.every(({ version }) => version.code !== undefined)
+    const isForCode =
+      request.update === true && found.every(({ version }) => version.code !== undefined)
     if (request.context !== undefined && !isForCode) return false
     // It must have read the write. Otherwise any later put would excuse any loss.
     const made = tags.versionsOf(request.key, tag)
@@ -224,7 +251,9 @@ function safetyOfWrites(story: Story, plan: Plan, tags: TagHistory): (write: Ope
     const late = lateAttempts.find(({ first }) => first.id === by.id)
     if (late === undefined || endOf(late.first) < write.askedAt) return false
     const written = successOf(by)?.context
-    return made.some(({ record }) => written === undefined || missesReceipt(record.context, written, plan))
+    return made.some(
+      ({ record }) => written === undefined || missesReceipt(record.context, written, plan)
+    )
   }
 
   // Whether the delete `by`, which has no context, may have run after the write. A failed delete may still take effect at any time. A successful one takes

@@ -4,7 +4,14 @@
 import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
 import { isCalm, LEDGER, quorumOf, refusesCopies } from '../plan/plan.ts'
 import { lacksQuorum } from './homes.ts'
-import { type Checker, endOf, type Operation, type Story, successOf, type Violation } from './story.ts'
+import {
+  type Checker,
+  endOf,
+  type Operation,
+  type Story,
+  successOf,
+  type Violation
+} from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
 import { hasClockJump, nameOf } from './versions.ts'
 
@@ -24,14 +31,19 @@ export const answers: Checker = function* ({ byCall, endedAt }, plan) {
       )
     if (first?.response.ok === false && first.response.failure.code === HEDGE_DECLINED)
       yield violation(`call ${call} got a failure that only nodes may see`, first.at)
-    if (second !== undefined) yield violation(`call ${call} was answered ${answers.length} times`, second.at)
+    if (second !== undefined)
+      yield violation(`call ${call} was answered ${answers.length} times`, second.at)
     // A large write may first queue behind those of the other clients.
     const isLarge = request.op === 'put' && (request.value?.length ?? 0) > VALUE_BYTES
     const by = askedAt + allowed * (isLarge ? plan.clients.length : 1) + stalledMs
     if (first === undefined) {
-      if (crashedAt === undefined && by < endedAt) yield violation(`call ${call} was never answered`, askedAt)
+      if (crashedAt === undefined && by < endedAt)
+        yield violation(`call ${call} was never answered`, askedAt)
     } else if (first.at > by) {
-      yield violation(`call ${call} was answered after ${(first.at - askedAt).toFixed(0)} ms`, first.at)
+      yield violation(
+        `call ${call} was answered after ${(first.at - askedAt).toFixed(0)} ms`,
+        first.at
+      )
     }
   }
 }
@@ -79,33 +91,39 @@ export const available: Checker = (story, plan) => {
     ({ request, askedAt }) => request.key === LEDGER && askedAt < formedAt
   )
   // While a ring forms, its members may disagree about a key's coordinator. The ledger is the test object for retries (once.ts).
-  const hadTwoCoordinators = new Set(early.flatMap((one) => successOf(one)?.coordinator ?? [])).size > 1
-  return story.operations.flatMap(({ call, node, request, phase, askedAt, answers }): Violation[] => {
-    const [first] = answers
-    if (first === undefined || first.response.ok) return []
-    if (phase !== 'last look' && (!calm || askedAt < formedAt)) return []
-    const { code, details } = first.response.failure
-    if (!NETWORK_ERRORS.has(code)) return []
-    // The outcome of a retry is unknown if another node has written the object, which any home may do with a plain value.
-    if (details?.outcome === 'unknown' && (request.key !== LEDGER || hadTwoCoordinators)) return []
-    if (details?.outcome === 'unknown' && mayStayInDoubt(story, call)) return []
-    if (lacksQuorum(story, plan, request.key)) return []
-    if (code === 'WRITE_QUORUM_UNMET' && phase !== 'last look' && refusesCopies(plan)) return []
-    // To say that an object does not exist, R of the N default homes have to answer. Dead nodes are still among the homes in a ring, and
-    // until the overlay forgets them.
-    const own = plan.world.node.quorum
-    const isAbsenceUnknown = Math.min(own.n - gone, live.length) < own.r
-    if (code === 'READ_QUORUM_UNMET' && isAbsenceUnknown) return []
-    // The handler of a `reader` asks for such an object. Each of its calls then tries N coordinators, and the gets that queue behind it may time out.
-    const isReader = plan.keys.some(({ key, program }) => key === request.key && program === 'reader')
-    if (code === 'TIMEOUT' && isAbsenceUnknown && isReader) return []
-    // In an open network only homes may read copies. If the only home has a wrong clock, no node can serve what depends on the time.
-    const isUnserved =
-      plan.world.node.isOpenNetwork && quorumOf(plan, request.key).n === 1 && hasClockJump(plan)
-    if (code === 'READ_QUORUM_UNMET' && isUnserved) return []
-    const message = `call ${call}, a ${request.op} of ${request.key} at ${node}, failed with ${code}, though nothing is wrong`
-    return [{ check: 'available', message, at: first.at }]
-  })
+  const hadTwoCoordinators =
+    new Set(early.flatMap((one) => successOf(one)?.coordinator ?? [])).size > 1
+  return story.operations.flatMap(
+    ({ call, node, request, phase, askedAt, answers }): Violation[] => {
+      const [first] = answers
+      if (first === undefined || first.response.ok) return []
+      if (phase !== 'last look' && (!calm || askedAt < formedAt)) return []
+      const { code, details } = first.response.failure
+      if (!NETWORK_ERRORS.has(code)) return []
+      // The outcome of a retry is unknown if another node has written the object, which any home may do with a plain value.
+      if (details?.outcome === 'unknown' && (request.key !== LEDGER || hadTwoCoordinators))
+        return []
+      if (details?.outcome === 'unknown' && mayStayInDoubt(story, call)) return []
+      if (lacksQuorum(story, plan, request.key)) return []
+      if (code === 'WRITE_QUORUM_UNMET' && phase !== 'last look' && refusesCopies(plan)) return []
+      // To say that an object does not exist, R of the N default homes have to answer. Dead nodes are still among the homes in a ring, and
+      // until the overlay forgets them.
+      const own = plan.world.node.quorum
+      const isAbsenceUnknown = Math.min(own.n - gone, live.length) < own.r
+      if (code === 'READ_QUORUM_UNMET' && isAbsenceUnknown) return []
+      // The handler of a `reader` asks for such an object. Each of its calls then tries N coordinators, and the gets that queue behind it may time out.
+      const isReader = plan.keys.some(
+        ({ key, program }) => key === request.key && program === 'reader'
+      )
+      if (code === 'TIMEOUT' && isAbsenceUnknown && isReader) return []
+      // In an open network only homes may read copies. If the only home has a wrong clock, no node can serve what depends on the time.
+      const isUnserved =
+        plan.world.node.isOpenNetwork && quorumOf(plan, request.key).n === 1 && hasClockJump(plan)
+      if (code === 'READ_QUORUM_UNMET' && isUnserved) return []
+      const message = `call ${call}, a ${request.op} of ${request.key} at ${node}, failed with ${code}, though nothing is wrong`
+      return [{ check: 'available', message, at: first.at }]
+    }
+  )
 }
 
 /**

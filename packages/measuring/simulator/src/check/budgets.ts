@@ -29,7 +29,10 @@ export const budgets: Checker = function* ({ only }, { faults, world: { node: op
         nodes.forget(node)
         // Only an overdraft that the node had time to store, and that is not paid off yet, survives. A paused node stores nothing.
         if (keepsOverdrafts && (resumesAt.get(node) ?? 0) + WRITTEN_MS < at)
-          objects.forget(node, (name, spentAt) => objects.left(name, at) < 0 && spentAt + WRITTEN_MS < at)
+          objects.forget(
+            node,
+            (name, spentAt) => objects.left(name, at) < 0 && spentAt + WRITTEN_MS < at
+          )
         else objects.forget(node)
         for (const turn of begun) if (turn.startsWith(`${node} `)) begun.delete(turn)
         break
@@ -93,7 +96,12 @@ class Budgets {
 }
 
 /** After these faults, a disk may lack overdrafts. */
-const LOSES_OVERDRAFTS: ReadonlySet<string> = new Set(['full-disk', 'broken-disk', 'restore', 'wipe'])
+const LOSES_OVERDRAFTS: ReadonlySet<string> = new Set([
+  'full-disk',
+  'broken-disk',
+  'restore',
+  'wipe'
+])
 
 /** An overdraft is on the disk after this time. */
 const WRITTEN_MS = 3_000

@@ -56,7 +56,10 @@ export const buried: Checker = function* (story, plan) {
       const shown = success.replies.find(
         ({ dot }) => supersedes(tombstone.record, dot) && !mayBeOnlyCopy(key, dot)
       )
-      if (shown === undefined || lostHolders(story, key, tombstone.dot).length >= quorumOf(plan, key).w)
+      if (
+        shown === undefined ||
+        lostHolders(story, key, tombstone.dot).length >= quorumOf(plan, key).w
+      )
         continue
       const message = `call ${operation.call} is shown ${nameOf(key, shown.dot)}, which call ${tombstone.call} had deleted`
       yield { check: 'buried', message, at: operation.askedAt }

@@ -25,7 +25,8 @@ export const bystanders: Checker = function* (story, plan) {
       const program = programOf(version.code?.source ?? '')
       let fault: string | undefined
       if (program === REHEARSED) fault = 'has the code of a dry run'
-      else if (program === 'lease' && hasRivalsTimer(version)) fault = 'has the timer of an outranked rival'
+      else if (program === 'lease' && hasRivalsTimer(version))
+        fault = 'has the timer of an outranked rival'
       else if (TICKING.has(program) && !mayBeRemnant(version, record, plan))
         if (tagsIn(version.state).every((tag) => isSuperseded(key, tag, record)))
           fault = `brings back ${tagsIn(version.state).join(' ')}, which a client has superseded`
@@ -34,7 +35,8 @@ export const bystanders: Checker = function* (story, plan) {
       reported.add(name)
       yield { check, message: `${node} holds ${name}, which ${fault}`, at }
     }
-  for (const [key, program] of programs) if (program === 'stubborn') yield* lockedOut(story, plan, key)
+  for (const [key, program] of programs)
+    if (program === 'stubborn') yield* lockedOut(story, plan, key)
 }
 
 /** Returns a test of whether a record knows an acknowledged request that has superseded the put with this tag. */
@@ -52,15 +54,21 @@ function supersededTags({ operations, stores }: Story, plan: Plan) {
     const seen = request.context ?? (request.op === 'delete' ? success.context : {})
     // An update leaves rivals and siblings alone unless it resolves them, even if its client has seen them.
     const { record } = stores.find((one) => one.key === request.key && holds(one.record, dot)) ?? {}
-    const left = request.op === 'put' ? (record?.siblings ?? []).flatMap(({ state }) => tagsIn(state)) : []
+    const left =
+      request.op === 'put' ? (record?.siblings ?? []).flatMap(({ state }) => tagsIn(state)) : []
     writes.getOrInsert(request.key, []).push({ dot, seen, left })
   }
   // A put that two coordinators have carried out has a second version, which its client does not know.
   const times = new Map<string, Set<number>>()
   for (const { key, record } of stores)
     for (const version of record.siblings)
-      if (TICKING.has(programOf(version.code?.source ?? '')) && stateOf(version).ticks === undefined)
-        times.getOrInsertComputed(`${key} ${stateOf(version).tag}`, () => new Set()).add(version.writtenAt)
+      if (
+        TICKING.has(programOf(version.code?.source ?? '')) &&
+        stateOf(version).ticks === undefined
+      )
+        times
+          .getOrInsertComputed(`${key} ${stateOf(version).tag}`, () => new Set())
+          .add(version.writtenAt)
   return (key: Key, tag: string, { context }: ObjectRecord): boolean => {
     const put = puts.get(`${key} ${tag}`)
     if (put === undefined || times.getOrInsertComputed(`${key} ${tag}`, () => new Set()).size > 1)
@@ -73,7 +81,8 @@ function supersededTags({ operations, stores }: Story, plan: Plan) {
 
 function mayBeRemnant(version: Sibling, { siblings }: ObjectRecord, plan: Plan): boolean {
   const { ticks, items } = stateOf(version)
-  const isChanged = ticks !== undefined || (items !== undefined && plan.world.node.isOpenNetwork === true)
+  const isChanged =
+    ticks !== undefined || (items !== undefined && plan.world.node.isOpenNetwork === true)
   const isSameObject = (other: Sibling): boolean =>
     other !== version && other.born === version.born && other.code?.hash === version.code?.hash
   return isChanged && version.timers === undefined && siblings.some(isSameObject)
@@ -92,9 +101,15 @@ const PUT_MICROS = 100
 function* lockedOut({ only, authors }: Story, { world }: Plan, key: Key): Iterable<Violation> {
   const versions = [...authors.keys()].filter((name) => name.startsWith(`${key} `))
   if (versions.length * PUT_MICROS >= world.node.objectCpuMs * 1_000) return
-  const calls = new Set(only('asked').flatMap(({ call, request }) => (request.key === key ? call : [])))
+  const calls = new Set(
+    only('asked').flatMap(({ call, request }) => (request.key === key ? call : []))
+  )
   for (const { call, response, at } of only('answered'))
-    if (calls.has(call) && !response.ok && response.failure.message.includes('the handlers of this object'))
+    if (
+      calls.has(call) &&
+      !response.ok &&
+      response.failure.message.includes('the handlers of this object')
+    )
       yield {
         check,
         message: `call ${call} finds the budget of ${key} used up by puts that were refused`,

@@ -21,7 +21,8 @@ export const causality: Checker = ({ operations, stores }, plan) => {
   const writes = new Map<Key, Write[]>()
   for (const operation of operations) {
     const { request, call } = operation
-    if (request.op !== 'put' || request.context === undefined || !plainKeys.has(request.key)) continue
+    if (request.op !== 'put' || request.context === undefined || !plainKeys.has(request.key))
+      continue
     const success = successOf(operation)
     if (success?.op !== 'put') continue
     const { key, context } = request

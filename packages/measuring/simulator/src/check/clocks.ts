@@ -20,7 +20,10 @@ export class Clocks {
 
   constructor(events: readonly (TraceEvent & { type: 'started' | 'clock' })[]) {
     for (const { at, node, clock } of events)
-      this.#periods.push({ from: at, clocks: new Map(this.#periods.at(-1)?.clocks).set(node, clock) })
+      this.#periods.push({
+        from: at,
+        clocks: new Map(this.#periods.at(-1)?.clocks).set(node, clock)
+      })
   }
 
   /** The latest time that any clock has shown until `at`. */

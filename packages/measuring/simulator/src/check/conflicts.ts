@@ -19,7 +19,9 @@ interface Shown {
 }
 
 export const conflicts: Checker = function* ({ only, byCall, operations, stores }) {
-  const puts = new Map(operations.map(({ request }) => [`${request.key} ${tagOf(request)}`, request]))
+  const puts = new Map(
+    operations.map(({ request }) => [`${request.key} ${tagOf(request)}`, request])
+  )
   const versions = new Map<string, Sibling>()
   for (const { key, record } of stores)
     for (const version of record.siblings)
@@ -28,12 +30,14 @@ export const conflicts: Checker = function* ({ only, byCall, operations, stores 
   for (const event of only('answered', 'shown')) {
     const { response, at } = event
     const key = event.type === 'shown' ? event.key : byCall.get(event.call)?.request.key
-    if (key === undefined || !response.ok || response.op !== 'get' || response.replies.length < 2) continue
+    if (key === undefined || !response.ok || response.op !== 'get' || response.replies.length < 2)
+      continue
     const shown = response.replies.flatMap((reply): Shown[] => {
       const version = versions.get(nameOf(key, reply.dot))
       // A version that was superseded within a shared commit has reached no disk.
       if (version === undefined) return []
-      const put = version.code === undefined ? puts.get(`${key} ${tagsIn(version.state)[0]}`) : undefined
+      const put =
+        version.code === undefined ? puts.get(`${key} ${tagsIn(version.state)[0]}`) : undefined
       return [{ reply, version, put }]
     })
     const fault = shown.length === response.replies.length ? faultOf(shown) : undefined
@@ -49,7 +53,8 @@ function faultOf(shown: readonly Shown[]): string | undefined {
   const last = (shown.at(-1) as Shown).version
   const others = shown.slice(0, -1)
   if (shown.every(({ put }) => isWithoutContext(put))) {
-    if (others.some(({ reply }) => !reply.yields)) return 'has a conflict among values without a context'
+    if (others.some(({ reply }) => !reply.yields))
+      return 'has a conflict among values without a context'
     const hasLater = others.some(({ version }) => version.writtenAt > last.writtenAt)
     return hasLater ? 'is not shown the latest value last' : undefined
   }

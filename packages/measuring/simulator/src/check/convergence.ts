@@ -22,14 +22,19 @@ export const convergence: Checker = function* (story, plan) {
   for (const { key } of plan.keys) {
     const isRead = (node: string): boolean =>
       quorumOf(plan, key).r > 1 || !story.damages.has(`${node} ${key}`)
-    const copyAt = (node: NodeId): ObjectRecord => unlessPurgeable(story.held.get(key)?.get(node), plan, now)
+    const copyAt = (node: NodeId): ObjectRecord =>
+      unlessPurgeable(story.held.get(key)?.get(node), plan, now)
     const shown = differences(homesOf(story, plan, key).filter(isRead), copyAt)
-    if (shown !== undefined) yield { check: 'convergence', message: `the homes of ${key} differ: ${shown}` }
+    if (shown !== undefined)
+      yield { check: 'convergence', message: `the homes of ${key} differ: ${shown}` }
   }
 }
 
 /** The copies of these nodes as text, or undefined if they are all equal. */
-function differences(nodes: readonly NodeId[], copyAt: (node: NodeId) => ObjectRecord): string | undefined {
+function differences(
+  nodes: readonly NodeId[],
+  copyAt: (node: NodeId) => ObjectRecord
+): string | undefined {
   if (new Set(nodes.map(copyAt).map(versionsOf)).size <= 1) return undefined
   return nodes.map((node) => `${node} ${showRecord(copyAt(node))}`).join('; ')
 }
@@ -48,7 +53,8 @@ export const healing: Checker = (story, plan) => {
   return plan.keys.flatMap(({ key }): Violation[] => {
     // A damaged copy is repaired when the key is next read or written.
     if (live.some((node) => damages.has(`${node} ${key}`))) return []
-    const copyAt = (node: NodeId): ObjectRecord => unlessPurgeable(disks.get(key)?.get(node), plan, now)
+    const copyAt = (node: NodeId): ObjectRecord =>
+      unlessPurgeable(disks.get(key)?.get(node), plan, now)
     const homes = homesOf(story, plan, key)
     const check = 'healing'
     const shown = differences(homes, copyAt)
@@ -58,7 +64,12 @@ export const healing: Checker = (story, plan) => {
     const isLeased = (node: NodeId): boolean => promised(node, key) + sweptMs > healedAt
     const left = live.filter((node) => !homes.includes(node) && holds(node) && !isLeased(node))
     if (left.length === 0) return []
-    return [{ check, message: `${left.join(' ')} still hold ${key}, which is at home at ${homes.join(' ')}` }]
+    return [
+      {
+        check,
+        message: `${left.join(' ')} still hold ${key}, which is at home at ${homes.join(' ')}`
+      }
+    ]
   })
 }
 

@@ -29,7 +29,8 @@ export const creator: Checker = function* ({ byCall, stores }, { keys, world }) 
     // Anybody may delete a plain value.
     const wasPlain = stores.some(
       (store) =>
-        store.key === key && store.record.siblings.some(({ kind, code }) => kind === 'value' && !code)
+        store.key === key &&
+        store.record.siblings.some(({ kind, code }) => kind === 'value' && !code)
     )
     const isOpenToDeletes = wasPlain || PROGRAMS[program]?.onDelete !== undefined
     const attempts = [...byCall.values()].filter(({ request }) => request.key === key)
@@ -42,7 +43,9 @@ export const creator: Checker = function* ({ byCall, stores }, { keys, world }) 
       if (success === undefined || !('dots' in success) || success.dots.length === 0) continue
       const isGuarded = request.op === 'put' ? request.over === 'deploy' : !isOpenToDeletes
       // A retry may get the answer to an attempt at another node.
-      const sameCall = attempts.filter((other) => other === attempt || (id !== undefined && other.id === id))
+      const sameCall = attempts.filter(
+        (other) => other === attempt || (id !== undefined && other.id === id)
+      )
       if (!isGuarded || sameCall.some((one) => creators.includes(one.node))) continue
       const message = `call ${call}, a ${request.op} of ${key}, succeeds at ${node}, which has not put the object`
       yield { check: 'creator', message, at: askedAt }

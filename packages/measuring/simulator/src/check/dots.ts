@@ -29,7 +29,8 @@ function* recordsIn({ only }: Story): Iterable<[TraceEvent, Key, ObjectRecord]> 
   // The answer to a read does not contain the key, so the key of the read is kept.
   const asked = new Map<string, Key>()
   for (const event of only('stored', 'sent')) {
-    if (event.type === 'stored' && event.record !== undefined) yield [event, event.key, event.record]
+    if (event.type === 'stored' && event.record !== undefined)
+      yield [event, event.key, event.record]
     if (event.type !== 'sent') continue
     const { message, node, to } = event
     if (message.type === 'read') asked.set(`${node}>${to} ${message.id}`, message.key)

@@ -14,7 +14,10 @@ export const durability: Checker = function* ({ only, byCall }, plan) {
   for (const event of only('stored', 'answered')) {
     if (event.type === 'stored' && event.record !== undefined) {
       const known = disks.get(event.key) ?? new Map<NodeId, VersionVector>()
-      disks.set(event.key, known.set(event.node, joined(known.get(event.node), event.record.context)))
+      disks.set(
+        event.key,
+        known.set(event.node, joined(known.get(event.node), event.record.context))
+      )
     }
     if (event.type !== 'answered' || !event.response.ok || !('dots' in event.response)) continue
     const request = byCall.get(event.call)?.request

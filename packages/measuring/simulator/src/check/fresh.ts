@@ -34,7 +34,8 @@ export const fresh: Checker = function* (story, plan) {
   const reads = new Map<string, { readonly at: Millis; readonly from: NodeId }[]>()
   for (const event of only('stored', 'damaged', 'asked', 'sent', 'answered')) {
     if (event.type === 'stored' || event.type === 'damaged') {
-      if (event.type === 'stored' && event.record === undefined && event.forgotten !== true) continue
+      if (event.type === 'stored' && event.record === undefined && event.forgotten !== true)
+        continue
       if (event.type === 'stored' && event.record !== undefined)
         latest.set(`${event.node} ${event.key}`, event.record)
       const former = disks.get(event.key)?.get(event.node) ?? EMPTY_VECTOR
@@ -48,7 +49,8 @@ export const fresh: Checker = function* (story, plan) {
       if (event.request.op === 'get') before.set(event.call, new Map(disks.get(event.request.key)))
     } else if (event.type === 'sent') {
       const { node, to, message, at } = event
-      if (message.type === 'read') reads.getOrInsert(`${node} ${message.key}`, []).push({ at, from: to })
+      if (message.type === 'read')
+        reads.getOrInsert(`${node} ${message.key}`, []).push({ at, from: to })
       // The receiver of a request reads the versions that its sender has sent along.
       if (message.type === 'request' && message.knows !== undefined)
         reads.getOrInsert(`${to} ${message.request.key}`, []).push({ at, from: node })

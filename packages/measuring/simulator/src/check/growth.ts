@@ -30,12 +30,14 @@ export const growth: Checker = function* (story, plan) {
   const disks = new Map<string, ObjectRecord>()
   const derived = derivedVersions(story.only('sent', 'stored'))
   for (const event of story.only('damaged', 'stored')) {
-    if (event.type === 'damaged' || event.forgotten === true) disks.delete(`${event.node} ${event.key}`)
+    if (event.type === 'damaged' || event.forgotten === true)
+      disks.delete(`${event.node} ${event.key}`)
     if (event.type !== 'stored' || event.record === undefined) continue
     const { node, key, record } = event
     const before = disks.get(`${node} ${key}`)
     disks.set(`${node} ${key}`, record)
-    if (before === undefined || before === record || isGivenUp(before, event as Stored, absences)) continue
+    if (before === undefined || before === record || isGivenUp(before, event as Stored, absences))
+      continue
     if (plan.world.node.isOpenNetwork === true && isRivalOf(before, record)) continue
     yield* shrunk(before, event as Stored, plan, derived)
   }
@@ -63,7 +65,11 @@ function* shrunk(
 }
 
 /** Whether the node slept past the grace time, and gave up the old copy because the homes know none of its versions. */
-function isGivenUp(before: ObjectRecord, { node, record, at }: Stored, absences: Absences): boolean {
+function isGivenUp(
+  before: ObjectRecord,
+  { node, record, at }: Stored,
+  absences: Absences
+): boolean {
   const isKnown = before.siblings.some(({ dot }) => knows(record.context, dot))
   return !isKnown && absences.isFromBefore(before, node, at)
 }
@@ -73,7 +79,8 @@ function isRivalOf(before: ObjectRecord, { siblings }: ObjectRecord): boolean {
   const isRewritten = ({ dot, born, writtenAt, state }: Sibling): boolean =>
     !knows(before.context, dot) &&
     before.siblings.some(
-      (old) => old.born !== born && old.writtenAt === writtenAt && Buffer.compare(old.state, state) === 0
+      (old) =>
+        old.born !== born && old.writtenAt === writtenAt && Buffer.compare(old.state, state) === 0
     )
   return siblings.length > 0 && siblings.every(isRewritten)
 }

@@ -26,7 +26,15 @@ import { AHEAD, EVER_MS, forgetsWithin, knowsAll, remembered, unlessPurgeable } 
 
 export const hints: Checker = function* (story, plan) {
   const tracker = new HintTracker(story, plan)
-  for (const event of story.only('started', 'clock', 'stored', 'located', 'members', 'received', 'sent'))
+  for (const event of story.only(
+    'started',
+    'clock',
+    'stored',
+    'located',
+    'members',
+    'received',
+    'sent'
+  ))
     for (const message of tracker.note(event)) yield { check: 'hints', message, at: event.at }
 }
 
@@ -89,7 +97,10 @@ class HintTracker {
       this.#heard(node, [...known.values()])
     }
     if (message.type !== 'write' || message.hint === undefined || message.hint === node) return
-    this.#requestedHints.set(`${node} ${from} ${message.id}`, `${node} ${message.key} ${message.hint}`)
+    this.#requestedHints.set(
+      `${node} ${from} ${message.id}`,
+      `${node} ${message.key} ${message.hint}`
+    )
   }
 
   *#sent({ node, to, message }: EventOf<'sent'>): Iterable<string> {
@@ -129,7 +140,8 @@ class HintTracker {
   #notePruned(key: Key, before: VersionVector, after: VersionVector): void {
     if (!forgetsWithin(EVER_MS, this.#plan)) return
     for (const actor in before)
-      if (after[actor] === undefined) this.#pruned.getOrInsertComputed(key, () => new Set()).add(actor)
+      if (after[actor] === undefined)
+        this.#pruned.getOrInsertComputed(key, () => new Set()).add(actor)
   }
 
   // A copy that is older than the grace time is not delivered. The homes are asked first what they know about it, because they may have
@@ -137,13 +149,21 @@ class HintTracker {
   #isOld(node: NodeId, key: Key, kept: ObjectRecord, at: Millis): boolean {
     const { graceMs } = this.#plan.world.node
     // The later of the node's own clock and AHEAD, which no clock is ahead of unless a fault has set it.
-    const now = Math.max(...[AHEAD, this.#clocks.get(node) ?? AHEAD].map((clock) => readingOf(clock, at)))
+    const now = Math.max(
+      ...[AHEAD, this.#clocks.get(node) ?? AHEAD].map((clock) => readingOf(clock, at))
+    )
     const isOld = ({ siblings }: ObjectRecord): boolean =>
       siblings.every(({ writtenAt }) => writtenAt + graceMs <= now)
     return isOld(kept) || isOld(this.#disks.getOrInsert(`${node} ${key}`, EMPTY_RECORD))
   }
 
-  #isWhereItBelongs(node: NodeId, key: Key, home: NodeId, vector: VersionVector, at: Millis): boolean {
+  #isWhereItBelongs(
+    node: NodeId,
+    key: Key,
+    home: NodeId,
+    vector: VersionVector,
+    at: Millis
+  ): boolean {
     const held = this.#disks.getOrInsert(`${node} ${key}`, EMPTY_RECORD)
     // Copies that were deleted or have expired long ago need no home. A damaged copy cannot be delivered.
     const { context } = unlessPurgeable(held, this.#plan, this.#story.clocks.latest(at))
@@ -152,13 +172,18 @@ class HintTracker {
     const n = this.#nOf(key, held)
     return [...this.#lists.getOrInsertComputed(`${node} ${key}`, () => new Set())].some((list) => {
       const homes = list.slice(0, n)
-      return !homes.includes(home) && homes.every((other) => other === node || this.#has(other, key, vector))
+      return (
+        !homes.includes(home) &&
+        homes.every((other) => other === node || this.#has(other, key, vector))
+      )
     })
   }
 
   // The retry of a delete writes a tombstone even if it finds no object, whose quorum it then cannot know.
   #nOf(key: Key, { siblings }: ObjectRecord): number {
-    const isUnaware = siblings.every(({ kind, quorum }) => kind === 'tombstone' && quorum === undefined)
+    const isUnaware = siblings.every(
+      ({ kind, quorum }) => kind === 'tombstone' && quorum === undefined
+    )
     return (isUnaware ? this.#plan.world.node.quorum : quorumOf(this.#plan, key)).n
   }
 

@@ -6,7 +6,9 @@ import { joined, knows } from './versions.ts'
 
 /** Whether the node has ever stored the event. */
 export function everHeld({ stores }: Story, node: NodeId, key: Key, dot: Dot): boolean {
-  return stores.some((one) => one.node === node && one.key === key && knows(one.record.context, dot))
+  return stores.some(
+    (one) => one.node === node && one.key === key && knows(one.record.context, dot)
+  )
 }
 
 /** Nodes that held the event, and have died or had their copy damaged. */
@@ -19,6 +21,8 @@ export function lostHolders({ only, gone, damages }: Story, key: Key, dot: Dot):
     else if (record !== undefined) knew.set(node, joined(knew.get(node), record.context))
   }
   return [...knew]
-    .filter(([node, vector]) => knows(vector, dot) && (gone.has(node) || damages.has(`${node} ${key}`)))
+    .filter(
+      ([node, vector]) => knows(vector, dot) && (gone.has(node) || damages.has(`${node} ${key}`))
+    )
     .map(([node]) => node)
 }

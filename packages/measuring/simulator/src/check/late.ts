@@ -38,7 +38,8 @@ export const late: Checker = function* ({ only, operations, byCall, authors }, p
   }
   for (const event of only('paused', 'crashed', 'phase', 'received', 'stored')) {
     const { node, at } = event
-    if (event.type === 'paused') resumesAt.set(node, Math.max(resumesAt.get(node) ?? 0, at + event.ms))
+    if (event.type === 'paused')
+      resumesAt.set(node, Math.max(resumesAt.get(node) ?? 0, at + event.ms))
     else if (event.type === 'crashed') resumesAt.delete(node)
     // All stalls end with the faults.
     else if (event.type === 'phase' && event.name === 'healed') break
@@ -48,7 +49,8 @@ export const late: Checker = function* ({ only, operations, byCall, authors }, p
       forwarded.add(`${event.from} ${name}`)
       // If a message arrives twice, the first one counts.
       const until = resumesAt.get(node) ?? 0
-      if (!waitedUntil.has(name)) waitedUntil.set(name, at < until ? until : Number.POSITIVE_INFINITY)
+      if (!waitedUntil.has(name))
+        waitedUntil.set(name, at < until ? until : Number.POSITIVE_INFINITY)
     } else if (event.type === 'stored') {
       const { key, record, askedAt } = event
       for (const { dot, state } of record?.siblings ?? []) {

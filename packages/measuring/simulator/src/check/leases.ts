@@ -38,7 +38,10 @@ export const leases: Checker = function* (story, plan) {
 }
 
 /** Returns until when a node may keep its copy of a key because of a lease, as of the end of the healing phase. */
-export function promisedWhenHealed({ only }: Story, plan: Plan): (node: NodeId, key: Key) => Millis {
+export function promisedWhenHealed(
+  { only }: Story,
+  plan: Plan
+): (node: NodeId, key: Key) => Millis {
   const granted = new GrantedLeases(plan)
   for (const event of only('sent', 'received', 'stored', 'crashed', 'phase')) {
     if (event.type === 'phase' && event.name === 'reading') break
@@ -88,7 +91,8 @@ class GrantedLeases {
   // arrives twice, the first arrival counts. The factor 0.9 allows for clock drift.
   #ask(name: string, { key, forMs }: { key: Key; forMs: Millis }, at: Millis): void {
     const leaseMs = Math.min(forMs, this.#leaseMs)
-    if (!this.#asked.has(name)) this.#asked.set(name, { key, leaseMs, keepUntil: at + 0.9 * leaseMs })
+    if (!this.#asked.has(name))
+      this.#asked.set(name, { key, leaseMs, keepUntil: at + 0.9 * leaseMs })
   }
 
   #grant(node: NodeId, { key, leaseMs, keepUntil: promised }: LeaseRequest, at: Millis): void {

@@ -29,12 +29,15 @@ export const leftovers: Checker = function* (story, plan) {
   const { graceMs, isOpenNetwork, quorum } = plan.world.node
   const absences = new Absences(story, plan)
   const isKnownToAny = (homes: readonly NodeId[], key: Key, { siblings }: ObjectRecord): boolean =>
-    homes.some((home) => siblings.some(({ dot }) => knows(disks.get(`${home} ${key}`)?.context ?? {}, dot)))
+    homes.some((home) =>
+      siblings.some(({ dot }) => knows(disks.get(`${home} ${key}`)?.context ?? {}, dot))
+    )
   const wasSuperseded = (key: Key, dot: Dot): boolean =>
     recordsEver.getOrInsert(key, []).some((record) => supersedes(record, dot))
   const isOldAndSuperseded = (key: Key, { siblings }: ObjectRecord, at: number): boolean =>
-    siblings.every(({ writtenAt }) => writtenAt + graceMs <= readingOf(TRUE_CLOCK, at) + CLOCKS_APART_MS) &&
-    siblings.every(({ dot }) => wasSuperseded(key, dot))
+    siblings.every(
+      ({ writtenAt }) => writtenAt + graceMs <= readingOf(TRUE_CLOCK, at) + CLOCKS_APART_MS
+    ) && siblings.every(({ dot }) => wasSuperseded(key, dot))
   /** The third exception above. `isOldAndSuperseded` is the second. */
   const isGivenUp = (
     node: NodeId,
@@ -51,7 +54,8 @@ export const leftovers: Checker = function* (story, plan) {
     return damages.has(`${home} ${key}`) || knowsAll(known, remembered(context, known, plan))
   }
   const isAhead = (home: NodeId, key: Key, record: ObjectRecord): boolean =>
-    holdsAll(home, key, record) && !knowsAll(record.context, disks.get(`${home} ${key}`)?.context ?? {})
+    holdsAll(home, key, record) &&
+    !knowsAll(record.context, disks.get(`${home} ${key}`)?.context ?? {})
   const hasSupersededAll = (home: NodeId, key: Key, { siblings }: ObjectRecord): boolean => {
     const record = disks.get(`${home} ${key}`) ?? purged.get(`${home} ${key}`)
     return record !== undefined && siblings.every(({ dot }) => supersedes(record, dot))
@@ -83,7 +87,8 @@ export const leftovers: Checker = function* (story, plan) {
     const missing = needed.filter((home) => !holdsAll(home, key, before))
     if (missing.length === 0) continue
     const superseding = homes.filter((home) => hasSupersededAll(home, key, before))
-    if (isOpenNetwork && superseding.length >= WITNESSES && isOldAndSuperseded(key, before, at)) continue
+    if (isOpenNetwork && superseding.length >= WITNESSES && isOldAndSuperseded(key, before, at))
+      continue
     const mayGo = isOldAndSuperseded(key, before, at) || isGivenUp(node, homes, key, before, at)
     const awake = homes.filter((home) => !absences.wasAway(home))
     if (mayGo && event.isSetAside && !isKnownToAny(awake, key, before)) continue

@@ -16,7 +16,14 @@ import {
 } from '@halley/model'
 import { LEDGER, type Plan } from '../plan/plan.ts'
 import { type Properties, runsIn } from '../world/programs.ts'
-import { type Checker, endOf, type Operation, type Story, successOf, type Violation } from './story.ts'
+import {
+  type Checker,
+  endOf,
+  type Operation,
+  type Story,
+  successOf,
+  type Violation
+} from './story.ts'
 import { tagOf } from './tags.ts'
 import { derivedVersions, maxClockSkew, mayResurrect, nameOf } from './versions.ts'
 
@@ -31,18 +38,20 @@ export interface Overtaken {
 /** Overtaken attempts whose coordinator may not remember the retry: it is another node, or has restarted since. */
 export function overtaken({ byCall, starts }: Story): Overtaken[] {
   const attempts = [...byCall.values()].filter(({ id }) => id !== undefined)
-  return [...Map.groupBy(attempts, ({ id }) => id).values()].flatMap(([first, ...retries]): Overtaken[] => {
-    const retry = retries.at(-1)
-    if (first === undefined || retry === undefined) return []
-    const endedAt = endOf(first)
-    const servedBy = successOf(first)?.coordinator
-    const sentAt = (retries[0] as Operation).askedAt
-    const isRemembered =
-      servedBy !== undefined &&
-      servedBy === successOf(retry)?.coordinator &&
-      !starts.some(({ node, at }) => node === servedBy && at > sentAt && at < endedAt)
-    return sentAt < endedAt && !isRemembered ? [{ first, retry }] : []
-  })
+  return [...Map.groupBy(attempts, ({ id }) => id).values()].flatMap(
+    ([first, ...retries]): Overtaken[] => {
+      const retry = retries.at(-1)
+      if (first === undefined || retry === undefined) return []
+      const endedAt = endOf(first)
+      const servedBy = successOf(first)?.coordinator
+      const sentAt = (retries[0] as Operation).askedAt
+      const isRemembered =
+        servedBy !== undefined &&
+        servedBy === successOf(retry)?.coordinator &&
+        !starts.some(({ node, at }) => node === servedBy && at > sentAt && at < endedAt)
+      return sentAt < endedAt && !isRemembered ? [{ first, retry }] : []
+    }
+  )
 }
 
 /**
@@ -55,7 +64,9 @@ export function missesReceipt(vector: VersionVector, written: VersionVector, pla
   const receipt = receiptsIn(written).sort(compareDots).at(-1)
   if (receipt === undefined) return false
   return (
-    vector[receipt.actor] !== receipt.counter || maxClockSkew(plan) > REMEMBERED_MS / 2 || mayResurrect(plan)
+    vector[receipt.actor] !== receipt.counter ||
+    maxClockSkew(plan) > REMEMBERED_MS / 2 ||
+    mayResurrect(plan)
   )
 }
 
@@ -71,7 +82,9 @@ function ledgerRuns(story: Story, plan: Plan): Violation[] {
   const missesOthers = missesOtherWriters(plan)
   const late = overtaken(story)
   const isOvertaken = (call: string, node: NodeId): boolean =>
-    late.some(({ first }) => callOf(first) === call && (successOf(first)?.coordinator ?? node) === node)
+    late.some(
+      ({ first }) => callOf(first) === call && (successOf(first)?.coordinator ?? node) === node
+    )
   /** The vector of the record in which a call first took effect. */
   const firstRuns = new Map<string, VersionVector>()
   const violations = new Map<string, Violation>()
@@ -99,14 +112,20 @@ function ledgerRuns(story: Story, plan: Plan): Violation[] {
       const hasRestarted = story.starts.some(
         (start) => start.node === node && start.at > before.at && start.at <= at
       )
-      const isUnaware = (!isAgainHere || hasRestarted) && missesReceipt(record.context, firstRun, plan)
+      const isUnaware =
+        (!isAgainHere || hasRestarted) && missesReceipt(record.context, firstRun, plan)
       if (isUnaware && isOvertaken(call, node)) continue
-      violations.set(call, { check: 'once', message: `${node} carries out ${call} again, as ${name}`, at })
+      violations.set(call, {
+        check: 'once',
+        message: `${node} carries out ${call} again, as ${name}`,
+        at
+      })
     }
   }
   // The node that first sends or stores a version has made it.
   for (const event of story.only('sent', 'stored')) {
-    const written = event.type === 'sent' && event.message.type === 'write' ? event.message : undefined
+    const written =
+      event.type === 'sent' && event.message.type === 'write' ? event.message : undefined
     const { key, record } = event.type === 'stored' ? event : (written ?? {})
     if (key === LEDGER && record !== undefined) checkRecord(event.node, record, event.at)
   }

@@ -47,7 +47,10 @@ function* staleParts({ clocks }: Story, stores: readonly Stored[]): Generator<Vi
     for (const part of PARTS) {
       const allowed = latestValues(diary, part)
       const value = valueIn(version, part)
-      if (allowed.includes(value) || (part === 'soon' && isPostponed(value, allowed, clocks.latest(at))))
+      if (
+        allowed.includes(value) ||
+        (part === 'soon' && isPostponed(value, allowed, clocks.latest(at)))
+      )
         continue
       if (isLeftByMerge(diary, part, value)) continue
       const message = `${node} holds ${nameOf(key, version.dot)}, whose "${part}" is ${value}, although it should be ${allowed.join(' or ')}`
@@ -63,9 +66,16 @@ function isPostponed(due: Millis, allowed: readonly number[], now: Millis): bool
 
 /** A merge remembers only the earlier of two times. It holds for both, if a clearing has seen only that one. */
 function isLeftByMerge(diary: Diary, part: Part, value: number): boolean {
-  const isCleared = diary.notes.some((note) => note.part === part && note.value === UNSET && !note.isReplaced)
+  const isCleared = diary.notes.some(
+    (note) => note.part === part && note.value === UNSET && !note.isReplaced
+  )
   const isTimer = part === 'soon' || part === 'late'
-  return isTimer && isCleared && value !== UNSET && latestValues(diary, part).some((later) => value < later)
+  return (
+    isTimer &&
+    isCleared &&
+    value !== UNSET &&
+    latestValues(diary, part).some((later) => value < later)
+  )
 }
 
 function valueIn({ timers, expiresAt, quorum }: Sibling, part: Part): number {
@@ -104,7 +114,11 @@ function hasMoved(store: Stored, due: number): boolean {
   )
 }
 
-function* staleCode({ operations }: Story, key: Key, stores: readonly Stored[]): Generator<Violation> {
+function* staleCode(
+  { operations }: Story,
+  key: Key,
+  stores: readonly Stored[]
+): Generator<Violation> {
   const versions = stores.flatMap(({ record }) => record.siblings)
   const fixed: Dot[] = versions
     .filter(({ code }) => programOf(code?.source ?? '') === FIXED_DIARY)

@@ -37,10 +37,14 @@ function* secondPermissions({ only }: Story, holders: Holders): Iterable<Violati
     const { node, message, at } = event
     if (event.type === 'received') {
       if (message.type === 'confirm')
-        asked.set(`${node} ${event.from} ${message.id}`, handovers.get(`${node} ${message.request}`))
+        asked.set(
+          `${node} ${event.from} ${message.id}`,
+          handovers.get(`${node} ${message.request}`)
+        )
       if (message.type !== 'response' || message.response.ok) continue
       const handover = handovers.get(`${node} ${message.id}`)
-      if (handover === undefined || message.response.failure.details?.declined === undefined) continue
+      if (handover === undefined || message.response.failure.details?.declined === undefined)
+        continue
       handover.isDeclined = true
       if (holders.get(handover.request) === event.from) holders.delete(handover.request)
     } else if (message.type === 'request') {
@@ -70,10 +74,15 @@ function* deletesWithoutPermission({ byCall }: Story, holders: Holders): Iterabl
   for (const attempts of Map.groupBy(byCall.values(), ({ id, call }) => id ?? call).values())
     for (const attempt of attempts) {
       const success = successOf(attempt)
-      if (success?.op !== 'delete' || success.dots.length === 0 || 'context' in attempt.request) continue
+      if (success?.op !== 'delete' || success.dots.length === 0 || 'context' in attempt.request)
+        continue
       const { coordinator } = success
       const message = `${coordinator} deleted for call ${attempt.call} without permission`
-      if (!attempts.some(({ node, request }) => node === coordinator || holders.get(request) === coordinator))
+      if (
+        !attempts.some(
+          ({ node, request }) => node === coordinator || holders.get(request) === coordinator
+        )
+      )
         yield { check, message, at: attempt.askedAt }
     }
 }

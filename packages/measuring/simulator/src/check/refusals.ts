@@ -49,7 +49,9 @@ function isMarkedByClient({ byCall }: Story, { id, call }: Operation): boolean {
       (earlier) =>
         earlier.id === id &&
         earlier.call < call &&
-        earlier.answers.some(({ response }) => !response.ok && effectOf(response.failure) === 'value')
+        earlier.answers.some(
+          ({ response }) => !response.ok && effectOf(response.failure) === 'value'
+        )
     )
 }
 
@@ -60,7 +62,9 @@ function firstVersions({ stores }: Story, key: Key, dots: readonly Dot[]): Dot[]
     const first = stores.find((one) =>
       one.record.siblings.some((version) => nameOf(one.key, version.dot) === name)
     )
-    return !dots.some((other) => first !== undefined && other !== dot && supersedes(first.record, other))
+    return !dots.some(
+      (other) => first !== undefined && other !== dot && supersedes(first.record, other)
+    )
   })
 }
 
@@ -70,8 +74,9 @@ function isUnseen(story: Story, plan: Plan, retry: Operation, failure: Failure, 
   const author = story.authors.get(nameOf(key, dot))
   const refuser = refuserOf(story, retry, failure)
   const storedAt = (node: NodeId | undefined): Millis =>
-    story.stores.find((one) => one.node === node && one.key === key && knows(one.record.context, dot))?.at ??
-    Number.POSITIVE_INFINITY
+    story.stores.find(
+      (one) => one.node === node && one.key === key && knows(one.record.context, dot)
+    )?.at ?? Number.POSITIVE_INFINITY
   const madeAt = storedAt(author)
   const [from, to] = [Math.min(madeAt, retry.askedAt), Math.max(madeAt, retry.answers[0]?.at ?? 0)]
   const hasRestarted = story.starts.some(({ node, at }) => node === refuser && at > from && at < to)
@@ -83,7 +88,11 @@ function isUnseen(story: Story, plan: Plan, retry: Operation, failure: Failure, 
 }
 
 /** The peer that sent this failure to the attempt's node, or else that node itself. */
-function refuserOf({ only }: Story, { node, askedAt, answers }: Operation, { message }: Failure): NodeId {
+function refuserOf(
+  { only }: Story,
+  { node, askedAt, answers }: Operation,
+  { message }: Failure
+): NodeId {
   const received = only('received').findLast(
     (event) =>
       event.node === node &&

@@ -16,7 +16,8 @@ const check = 'replacing'
 export const replacing: Checker = function* (story, plan) {
   const plainKeys = plainKeysOf(plan)
   const puts = story.operations.filter(
-    ({ request }) => request.op === 'put' && request.context === undefined && plainKeys.has(request.key)
+    ({ request }) =>
+      request.op === 'put' && request.context === undefined && plainKeys.has(request.key)
   )
   if (puts.length === 0) return
   const tags = new TagHistory(story)

@@ -15,7 +15,8 @@ export const residue: Checker = function* (story, plan) {
     if (event.type === 'keeps') {
       const { node, home, keys } = event
       if (gone.has(home)) excused.set(node, (excused.get(node) ?? 0) + keys.length)
-      else yield { check, message: `${node} still keeps ${keys.join(' ')} for ${home}, which is back` }
+      else
+        yield { check, message: `${node} still keeps ${keys.join(' ')} for ${home}, which is back` }
     }
     if (event.type !== 'load') continue
     for (const [what, count] of Object.entries(event.load)) {

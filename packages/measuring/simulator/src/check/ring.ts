@@ -10,7 +10,8 @@ import type { Checker, Story, Violation } from './story.ts'
 
 export const ring: Checker = function* (story, plan) {
   if (plan.world.node.placement === 'xor') return
-  for (const rule of [notJoined, disagreements, askedAfterLeaving, heldAfterLeaving]) yield* rule(story)
+  for (const rule of [notJoined, disagreements, askedAfterLeaving, heldAfterLeaving])
+    yield* rule(story)
 }
 
 const check = 'ring'
@@ -29,7 +30,8 @@ function* notJoined({ live, members }: Story): Iterable<Violation> {
 
 /** Live nodes whose list of members differs from that of the first live node. */
 function* disagreements({ live: [first = '', ...others], members }: Story): Iterable<Violation> {
-  const knownBy = (node: NodeId): string => (members.get(node) ?? []).map(showMember).sort().join(' ')
+  const knownBy = (node: NodeId): string =>
+    (members.get(node) ?? []).map(showMember).sort().join(' ')
   for (const node of others)
     if (knownBy(node) !== knownBy(first))
       yield {

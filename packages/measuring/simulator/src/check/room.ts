@@ -57,7 +57,8 @@ export const room: Checker = function* ({ only, authors }, plan) {
         if (authors.get(nameOf(key, dot)) === node) names.add(nameOf(key, dot))
     }
     if (event.type === 'unstored')
-      for (const name of sent.getOrInsertComputed(`${node} ${event.key}`, () => new Set())) seen.add(name)
+      for (const name of sent.getOrInsertComputed(`${node} ${event.key}`, () => new Set()))
+        seen.add(name)
     if (event.type !== 'stored') continue
     const { key, record } = event
     const madeHere = (record?.siblings ?? []).filter(({ dot }) => {
@@ -70,7 +71,8 @@ export const room: Checker = function* ({ only, authors }, plan) {
     if (record !== undefined) ever.push(record)
     if (isRoomy(plan, node)) continue
     // A store with versions that this node has not made comes from another coordinator. Local state never does.
-    if (record !== undefined && (madeHere.length === 0 || madeHere.length < change.versions)) continue
+    if (record !== undefined && (madeHere.length === 0 || madeHere.length < change.versions))
+      continue
     if (madeHere.length > 0 && madeHere.every(({ kind }) => kind === 'tombstone')) continue
     for (const [owner, bytes] of change.grown) {
       if (owner === NO_OWNER || bytes <= 0) continue
@@ -81,7 +83,12 @@ export const room: Checker = function* ({ only, authors }, plan) {
       // The growth is allowed if the new versions replace at least as much at other nodes.
       // The coordinator can have read only records that do not know its new versions yet.
       const earlier = ever.filter(({ context }) => !madeHere.some(({ dot }) => knows(context, dot)))
-      const replaced = replacedRemotely(usage.copyOf(key).record, change.before, earlier, mayResurrect(plan))
+      const replaced = replacedRemotely(
+        usage.copyOf(key).record,
+        change.before,
+        earlier,
+        mayResurrect(plan)
+      )
       if (bytes <= (sumsOf(replaced, null).get(owner) ?? 0)) continue
       const what =
         record === undefined
@@ -106,7 +113,8 @@ export const full: Checker = ({ operations, stores }, plan) => {
   // The final read may find a superseded version that has come back. A get is right to lack that one.
   if (mayResurrect(plan))
     for (const [name, { key, dot }] of lasting)
-      if (stores.some((store) => store.key === key && supersedes(store.record, dot))) lasting.delete(name)
+      if (stores.some((store) => store.key === key && supersedes(store.record, dot)))
+        lasting.delete(name)
   return operations.flatMap((operation): Violation[] => {
     const success = successOf(operation)
     if (success === undefined || operation.phase !== 'full look') return []
@@ -116,7 +124,11 @@ export const full: Checker = ({ operations, stores }, plan) => {
     const { call, askedAt } = operation
     return [...lasting].flatMap(([name, { key, dot }]) =>
       key === operation.request.key && acknowledged.has(name) && !knows(success.context, dot)
-        ? { check: 'full', message: `call ${call}, a get, misses ${name} while homes are full`, at: askedAt }
+        ? {
+            check: 'full',
+            message: `call ${call}, a get, misses ${name} while homes are full`,
+            at: askedAt
+          }
         : []
     )
   })
@@ -133,13 +145,19 @@ function replacedRemotely(
   mayValuesResurrect: boolean
 ): readonly Sibling[] {
   // The records that the coordinator may have read. It may have pruned their vectors.
-  const read = earlier.filter(({ siblings }) => siblings.every(({ dot }) => knows(record.context, dot)))
+  const read = earlier.filter(({ siblings }) =>
+    siblings.every(({ dot }) => knows(record.context, dot))
+  )
   const found = new Map<string, Sibling>()
   for (const sibling of read.flatMap(({ siblings }) => siblings)) {
     const { dot } = sibling
     if (knows(before.context, dot) || !supersedes(record, dot)) continue
     // After a vector is pruned, a tombstone that it had superseded counts again, and in some plans a value.
-    if (mayValuesResurrect || sibling.kind === 'tombstone' || !read.some((one) => supersedes(one, dot)))
+    if (
+      mayValuesResurrect ||
+      sibling.kind === 'tombstone' ||
+      !read.some((one) => supersedes(one, dot))
+    )
       found.set(nameOf('', dot), sibling)
   }
   return [...found.values()]
@@ -180,7 +198,10 @@ class DiskUsage {
   store({ key, at, record, local, forgotten }: TraceEvent & { type: 'stored' }): Change {
     const before = this.copyOf(key)
     this.#past.push({ at, sums: new Map(this.#sums) })
-    const written = { record: record ?? before.record, local: local === undefined ? before.local : local }
+    const written = {
+      record: record ?? before.record,
+      local: local === undefined ? before.local : local
+    }
     const after = forgotten === true ? NO_COPY : written
     this.#copies.set(key, after)
     const grown = new Map<OwnerMark, number>()

@@ -7,7 +7,8 @@ export const serial: Checker = function* ({ only }) {
   const running = new Map<string, number>()
   for (const event of only('invoked', 'given up', 'crashed', 'invoking')) {
     if (event.type === 'invoked' && event.outcome === WAITS) continue
-    if (event.type === 'invoked' || event.type === 'given up') running.delete(`${event.node} ${event.key}`)
+    if (event.type === 'invoked' || event.type === 'given up')
+      running.delete(`${event.node} ${event.key}`)
     else if (event.type === 'crashed') {
       for (const name of running.keys()) if (name.startsWith(`${event.node} `)) running.delete(name)
     } else if (event.type === 'invoking') {

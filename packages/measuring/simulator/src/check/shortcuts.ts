@@ -47,6 +47,10 @@ export const withCopy: Checker = function* ({ only }, plan) {
     const stored = latest.get(`${node} ${request.key}`)
     if (knows === undefined || stored?.record === undefined || stored.at === at) continue
     if (knowsAll(knows.context, stored.record.context)) continue
-    yield { check: 'with-copy', message: `${node} sends less of ${request.key} along than its disk has`, at }
+    yield {
+      check: 'with-copy',
+      message: `${node} sends less of ${request.key} along than its disk has`,
+      at
+    }
   }
 }

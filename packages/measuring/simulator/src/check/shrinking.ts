@@ -14,6 +14,10 @@ export const shrinking: Checker = function* ({ stores, clocks }) {
         const end = (code === undefined ? expiresAt : endOfLife(record)) ?? Number.POSITIVE_INFINITY
         ends.set(name, Math.min(known ?? end, end))
       } else if (known !== undefined && known > clocks.latestTrusted(at))
-        yield { check: 'shrinking', message: `${node} has destroyed ${name}, which has not expired`, at }
+        yield {
+          check: 'shrinking',
+          message: `${node} has destroyed ${name}, which has not expired`,
+          at
+        }
     }
 }

@@ -1,7 +1,14 @@
 // A helper for checkers: finds the nodes that were away for longer than tombstones are kept (the grace time), either asleep ("sleepers") or
 // cut off. Their old copies may belong to objects that were deleted since, and whose tombstones were purged. So such a node sets a copy aside
 // if the key's replicas (homes) that stayed up know none of its versions. The rules are in dht/replication/src/repair/long-absence.ts.
-import { clientTimeOf, type Dot, type Key, type Millis, type NodeId, type ObjectRecord } from '@halley/model'
+import {
+  clientTimeOf,
+  type Dot,
+  type Key,
+  type Millis,
+  type NodeId,
+  type ObjectRecord
+} from '@halley/model'
 import { FOUNDING_MS, type Plan, quorumOf } from '../plan/plan.ts'
 import { readingOf, TRUE_CLOCK } from '../world/clock.ts'
 import type { EventOf } from '../world/trace.ts'
@@ -44,7 +51,9 @@ export class Absences {
     const sleeps = faults.filter((step) => step.do === 'sleep')
     const noticeMs = graceMs / UPTIME_RECORDS_IN_GRACE + NOTICE_MS
     const begin = Math.min(...sleeps.map(({ atMs }) => atMs)) - noticeMs
-    const late = faults.flatMap((step) => (step.do === 'join' && step.atMs >= begin ? [step.node] : []))
+    const late = faults.flatMap((step) =>
+      step.do === 'join' && step.atMs >= begin ? [step.node] : []
+    )
     // All other faults are shorter than the grace time. But the sleeper may be the only relay of other nodes.
     const cutOff = sleeps.length === 0 ? new Set<NodeId>() : unreached(story, graceMs - noticeMs)
     this.#away = new Set([...sleeps.map(({ node }) => node), ...cutOff])
@@ -52,7 +61,8 @@ export class Absences {
     this.#graceMs = graceMs
     this.#asleepAt = readingOf(AHEAD, FOUNDING_MS + Math.max(0, ...sleeps.map(({ atMs }) => atMs)))
     for (const step of faults)
-      if (step.do === 'join') this.#joinedAt.set(step.node, readingOf(BEHIND, FOUNDING_MS + step.atMs))
+      if (step.do === 'join')
+        this.#joinedAt.set(step.node, readingOf(BEHIND, FOUNDING_MS + step.atMs))
   }
 
   wasAway(node: NodeId | undefined): boolean {
@@ -74,7 +84,8 @@ export class Absences {
     return (
       this.#away.has(node) &&
       siblings.every(
-        (version) => (version.lineage?.derived ?? version).writtenAt + this.#graceMs <= readingOf(AHEAD, at)
+        (version) =>
+          (version.lineage?.derived ?? version).writtenAt + this.#graceMs <= readingOf(AHEAD, at)
       )
     )
   }
@@ -85,9 +96,13 @@ function seemingNewcomers({ nodes, clocks, faults, world }: Plan): NodeId[] {
   const readingAt = (node: NodeId, at: Millis): Millis =>
     readingOf(clocks[nodes.indexOf(node)] ?? TRUE_CLOCK, at)
   const asleepAt = Math.min(
-    ...faults.flatMap((step) => (step.do === 'sleep' ? [readingAt(step.node, FOUNDING_MS + step.atMs)] : []))
+    ...faults.flatMap((step) =>
+      step.do === 'sleep' ? [readingAt(step.node, FOUNDING_MS + step.atMs)] : []
+    )
   )
-  return nodes.filter((node) => readingAt(node, 0) >= asleepAt - world.node.graceMs / UPTIME_RECORDS_IN_GRACE)
+  return nodes.filter(
+    (node) => readingAt(node, 0) >= asleepAt - world.node.graceMs / UPTIME_RECORDS_IN_GRACE
+  )
 }
 
 /** Nodes that once received no message for longer than `ms`. */
@@ -135,10 +150,12 @@ export function wasUnconfirmed(
   const stampedAt = Math.max(...holding[0]!.record.siblings.map(clientTimeOf))
   const seemsLater = ({ at, message }: EventOf<'received'>): boolean =>
     clocks.earliest(node, at, at) >= stampedAt ||
-    (message.type === 'write' && message.record.siblings.some((version) => version.writtenAt >= stampedAt))
+    (message.type === 'write' &&
+      message.record.siblings.some((version) => version.writtenAt >= stampedAt))
   const [heard, hinted] = [new Set<NodeId>(), new Set<NodeId>()]
   for (const event of only('received', 'stored')) {
-    if (event.node !== node || event.at < writtenAt || event.at > writtenAt + world.node.graceMs) continue
+    if (event.node !== node || event.at < writtenAt || event.at > writtenAt + world.node.graceMs)
+      continue
     if (event.type === 'received' && ABOUT_COPIES.has(event.message.type) && seemsLater(event))
       heard.add(event.from)
     if (event.type !== 'stored' || event.key !== key) continue

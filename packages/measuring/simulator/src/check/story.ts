@@ -3,7 +3,15 @@
 // A checker does not trust the nodes. It knows what clients asked and were answered, which messages passed, and what the disks hold. The
 // only thing taken from a node's own report is its work in flight.
 
-import type { ClientRequest, ClientResponse, Key, Member, Millis, NodeId, ObjectRecord } from '@halley/model'
+import type {
+  ClientRequest,
+  ClientResponse,
+  Key,
+  Member,
+  Millis,
+  NodeId,
+  ObjectRecord
+} from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import type { EventOf, Phase, TraceEvent } from '../world/trace.ts'
 import { Clocks } from './clocks.ts'
@@ -165,7 +173,8 @@ function gatherOperations(events: readonly TraceEvent[]): Map<number, Operation>
         break
       }
       case 'clock':
-        for (const operation of open.get(event.node) ?? []) operation.stalledMs += Math.max(0, -event.byMs)
+        for (const operation of open.get(event.node) ?? [])
+          operation.stalledMs += Math.max(0, -event.byMs)
     }
   }
   return operations
@@ -196,7 +205,12 @@ export function successOf({ answers }: Operation): (ClientResponse & { ok: true 
 }
 
 /** Whether a pong has shown the node another clock before `from`, and the node has not restarted between that and `until`. */
-export function hasComparedClock({ starts, only }: Story, node: NodeId, from: Millis, until = from): boolean {
+export function hasComparedClock(
+  { starts, only }: Story,
+  node: NodeId,
+  from: Millis,
+  until = from
+): boolean {
   const startedAt = starts.findLast((start) => start.node === node && start.at <= until)?.at ?? 0
   return only('received').some(
     ({ node: receiver, message, at }) =>

@@ -35,7 +35,12 @@ export const strict: Checker = (story, plan) => {
     const at = operation.answers[0]?.at
     if (success === undefined || at === undefined || !('dots' in success)) return []
     if (operation.askedAt < story.formedAt) return []
-    return success.dots.map((dot) => ({ key: operation.request.key, dot, at, begunAt: operation.askedAt }))
+    return success.dots.map((dot) => ({
+      key: operation.request.key,
+      dot,
+      at,
+      begunAt: operation.askedAt
+    }))
   })
   return story.operations.flatMap((operation): Violation[] => {
     const success = successOf(operation)
@@ -43,7 +48,8 @@ export const strict: Checker = (story, plan) => {
     if (success?.op !== 'get' || !overlaps(plan, request.key)) return []
     const endedAt = endOf(operation)
     if (endedAt > changedAt) return []
-    const damagedAt = damages.findLast(({ key, at }) => key === request.key && at <= endedAt)?.at ?? 0
+    const damagedAt =
+      damages.findLast(({ key, at }) => key === request.key && at <= endedAt)?.at ?? 0
     const mustBeRemembered = (dot: Dot): boolean =>
       knows(remembered({ [dot.actor]: dot.counter }, success.context, plan), dot)
     const missed = writes.find(

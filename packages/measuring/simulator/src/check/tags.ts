@@ -75,12 +75,15 @@ export class TagHistory {
     }
     for (const [key, copies] of held)
       for (const { siblings } of copies.values())
-        for (const { state } of siblings) for (const tag of tagsIn(state)) this.#held.add(`${key} ${tag}`)
+        for (const { state } of siblings)
+          for (const tag of tagsIn(state)) this.#held.add(`${key} ${tag}`)
   }
 
   /** Whether the final read returned the tag. If it could not read the key, a disk that holds the tag suffices. */
   isReadable(key: Key, tag: string): boolean {
-    return this.#readable.has(`${key} ${tag}`) || (!this.#keysRead.has(key) && this.isHeld(key, tag))
+    return (
+      this.#readable.has(`${key} ${tag}`) || (!this.#keysRead.has(key) && this.isHeld(key, tag))
+    )
   }
 
   isHeld(key: Key, tag: string): boolean {

@@ -32,13 +32,18 @@ export const timers: Checker = (story, plan) => [
 /** Events of objects that ran twice, in a run without faults. */
 function* runTwice({ only }: Story, plan: Plan): Iterable<Violation> {
   // Any put may add a sibling to these, and each sibling runs the tick that clears its timer.
-  const withSiblings = plan.keys.filter(({ program = '' }) => TICKING.has(program)).map(({ key }) => key)
+  const withSiblings = plan.keys
+    .filter(({ program = '' }) => TICKING.has(program))
+    .map(({ key }) => key)
   // A tick takes no lock, so it may run beside the put of a home that has borrowed one. It then yields to that put, and runs again.
-  const lent = new Set(only('sent').flatMap(({ message }) => (message.type === 'lock' ? message.key : [])))
+  const lent = new Set(
+    only('sent').flatMap(({ message }) => (message.type === 'lock' ? message.key : []))
+  )
   const mayRunAtEachHome = mayTakeOverEarly(plan)
   const ran = new Set<string>()
   for (const event of only('invoking')) {
-    if (event.tick?.on !== 'primary' || withSiblings.includes(event.key) || lent.has(event.key)) continue
+    if (event.tick?.on !== 'primary' || withSiblings.includes(event.key) || lent.has(event.key))
+      continue
     const { key, node, at, tick } = event
     const name = `the timer event of ${key} that was due at ${tick.due}`
     const run = mayRunAtEachHome ? `${name} at ${node}` : name
@@ -70,7 +75,8 @@ function* repeated({ only }: Story): Iterable<Violation> {
 function* overdue(story: Story, plan: Plan): Iterable<Violation> {
   const trusted = story.clocks.latestTrusted(story.endedAt)
   for (const node of story.live) {
-    const late = Math.min(story.clocks.earliest(node, story.endedAt, story.endedAt), trusted) - LATE_MS
+    const late =
+      Math.min(story.clocks.earliest(node, story.endedAt, story.endedAt), trusted) - LATE_MS
     for (const [key, copies] of story.held) {
       const copy = copies.get(node)
       if (copy === undefined) continue
@@ -95,7 +101,9 @@ function* overdue(story: Story, plan: Plan): Iterable<Violation> {
 /** Whether the node that set a timer had heard no peer's time since it started. It could not tell that its clock was wrong. */
 function wasSetInIsolation(story: Story, key: Key, due: Millis): boolean {
   const hasTimer = ({ timers = [] }: Sibling): boolean => timers.some((timer) => timer.due === due)
-  const first = story.stores.find((store) => store.key === key && store.record.siblings.some(hasTimer))
+  const first = story.stores.find(
+    (store) => store.key === key && store.record.siblings.some(hasTimer)
+  )
   const version = first?.record.siblings.find(hasTimer)
   if (first === undefined || version === undefined) return false
   const author = story.authors.get(nameOf(key, version.dot))

@@ -28,7 +28,10 @@ const MESSAGES_PER_EXCHANGE = 10
 /** The maximum number of probes of dead nodes in the quiet time, for each pair of a live and a dead node. */
 const PROBES_PER_DEAD_PEER = 0.4
 
-export const traffic: Checker = function* ({ events, byCall, nodes, gone, healedAt, endedAt }, plan) {
+export const traffic: Checker = function* (
+  { events, byCall, nodes, gone, healedAt, endedAt },
+  plan
+) {
   const check = 'traffic'
   let messages = 0
   let idle = 0
@@ -63,8 +66,12 @@ export const traffic: Checker = function* ({ events, byCall, nodes, gone, healed
     }
   // A sole survivor has hints for all dead nodes, so it may probe each of them once. In a small network, chance adds one or two probes.
   if (probes > Math.max(gone.size, 2 + PROBES_PER_DEAD_PEER * live * gone.size))
-    yield { check, message: `${probes} probes of ${gone.size} nodes that are gone, in ${QUIET_MS} ms` }
+    yield {
+      check,
+      message: `${probes} probes of ${gone.size} nodes that are gone, in ${QUIET_MS} ms`
+    }
   const rate = IDLE_RATE / 1_000 + MESSAGES_PER_EXCHANGE / plan.world.node.exchangeEveryMs
   const quiet = (live * rate + leaseRate + watchRate) * QUIET_MS
-  if (idle > quiet) yield { check, message: `${idle} messages in ${QUIET_MS} ms in which nothing was asked` }
+  if (idle > quiet)
+    yield { check, message: `${idle} messages in ${QUIET_MS} ms in which nothing was asked` }
 }

@@ -8,9 +8,14 @@ export function* unbroken({ events }: Pick<Story, 'events'>): Iterable<Violation
   for (const event of events) {
     const { node, at } = event
     if (event.type === 'threw') yield { check, message: `${node} threw: ${event.error}`, at }
-    else if (event.type === 'broken') yield { check: 'asserted', message: `${node}: ${event.message}`, at }
+    else if (event.type === 'broken')
+      yield { check: 'asserted', message: `${node}: ${event.message}`, at }
     else if (event.type === 'dropped' && event.why.startsWith(MALFORMED))
-      yield { check, message: `${event.from} sent a ${event.message.type} that is ${event.why}`, at }
+      yield {
+        check,
+        message: `${event.from} sent a ${event.message.type} that is ${event.why}`,
+        at
+      }
   }
 }
 

@@ -65,7 +65,9 @@ export const mayResurrect = memoize(1, (plan: Plan): boolean => {
 /** The largest difference between any two clocks of the plan, without their drift. */
 export function maxClockSkew({ nodes, clocks, faults }: Plan): Millis {
   const offsets = nodes.flatMap((node, at) => {
-    const steps = faults.flatMap((step) => (step.do === 'clock' && step.node === node ? [step.byMs] : []))
+    const steps = faults.flatMap((step) =>
+      step.do === 'clock' && step.node === node ? [step.byMs] : []
+    )
     let offset = clocks[at]?.offsetMs ?? 0
     return [offset, ...steps.map((byMs) => (offset += byMs))]
   })
@@ -91,7 +93,8 @@ export function remembered(vector: VersionVector, by: VersionVector, plan: Plan)
 export function joined(a: VersionVector | undefined, b: VersionVector): VersionVector {
   if (a === undefined || knowsAll(b, a)) return b
   const both: Record<Actor, number> = { ...a }
-  for (const [actor, counter] of Object.entries(b)) both[actor] = Math.max(both[actor] ?? 0, counter)
+  for (const [actor, counter] of Object.entries(b))
+    both[actor] = Math.max(both[actor] ?? 0, counter)
   return both
 }
 
@@ -127,11 +130,19 @@ const NOTHING: ObjectRecord = { context: {}, siblings: [] }
  *
  * @param now the latest time that a clock has shown
  */
-export function unlessPurgeable(record: ObjectRecord | undefined, plan: Plan, now: Millis): ObjectRecord {
+export function unlessPurgeable(
+  record: ObjectRecord | undefined,
+  plan: Plan,
+  now: Millis
+): ObjectRecord {
   return record === undefined || isPurgeable(record, plan, now) ? NOTHING : record
 }
 
-export function isPurgeable({ siblings }: ObjectRecord, { world: { node } }: Plan, now: Millis): boolean {
+export function isPurgeable(
+  { siblings }: ObjectRecord,
+  { world: { node } }: Plan,
+  now: Millis
+): boolean {
   return siblings.every(
     ({ kind, writtenAt, expiresAt = Number.POSITIVE_INFINITY }) =>
       (kind === 'tombstone' ? writtenAt : expiresAt) + node.graceMs <= now
@@ -169,7 +180,8 @@ export function derivedVersions(events: readonly TraceEvent[]): Set<string> {
   const derived = new Set<string>()
   for (const { key, version } of writtenVersions(events)) {
     const { dot, lineage } = version
-    if (lineage?.derived && nameOf(key, lineage.of) === nameOf(key, dot)) derived.add(nameOf(key, dot))
+    if (lineage?.derived && nameOf(key, lineage.of) === nameOf(key, dot))
+      derived.add(nameOf(key, dot))
   }
   return derived
 }

@@ -29,7 +29,8 @@ export const watched: Checker = (story, plan) => {
   const last = new Map<string, string>()
   for (const event of only('shown')) {
     const { response } = event
-    const dots = response.ok && response.op === 'get' ? response.replies.map(({ dot }) => dot) : undefined
+    const dots =
+      response.ok && response.op === 'get' ? response.replies.map(({ dot }) => dot) : undefined
     const failure = response.ok ? 'another answer' : response.failure.code
     last.set(event.watcher, dots === undefined ? failure : textOf(dots))
   }
@@ -78,10 +79,13 @@ export const prompt: Checker = ({ only, operations }, plan) => {
     )
     if (isFollowed) return []
     return plan.watchers.flatMap((watcher, index): Violation[] => {
-      const states = shown.filter((event) => event.watcher === `w${index}` && event.at < at + PROMPT_MS)
+      const states = shown.filter(
+        (event) => event.watcher === `w${index}` && event.at < at + PROMPT_MS
+      )
       const isWatching = states.some((state) => state.at < operation.askedAt)
       const isShown = states.some(
-        ({ response: state }) => state.ok && response.dots.every((dot) => covers(state.context, dot))
+        ({ response: state }) =>
+          state.ok && response.dots.every((dot) => covers(state.context, dot))
       )
       if (watcher.key !== key || !isWatching || isShown) return []
       const message = `the watcher w${index} of ${key} at ${watcher.node} was not shown what call ${operation.call} wrote`
@@ -94,7 +98,8 @@ function shownOf(record: ObjectRecord, now: Millis): string {
   // A rival goes with the object that has outranked it (docs/build/objects/guarding.md).
   if (activeSiblings(record, now).length === 0) return textOf([])
   const versions = distinctSiblings(liveSiblings(record, now))
-  if (versions.some(({ code }) => CHANGED_BY_GETS.has(programOf(code?.source ?? '')))) return 'METHOD_WRITES'
+  if (versions.some(({ code }) => CHANGED_BY_GETS.has(programOf(code?.source ?? ''))))
+    return 'METHOD_WRITES'
   return textOf(versions.map(({ dot }) => dot))
 }
 

@@ -45,11 +45,14 @@ export function readCommand(args: string[], threads: number) {
   const family = FAMILIES.find(({ flag }) => values[flag])?.prefix ?? ''
   if ([seed, plan, shrink, seeds, minutes].filter((value) => value !== undefined).length !== 1)
     throw new Error('name exactly one thing to run')
-  if (trace && seed === undefined && plan === undefined) throw new Error('--trace goes with --seed or --plan')
+  if (trace && seed === undefined && plan === undefined)
+    throw new Error('--trace goes with --seed or --plan')
   if (digest && seeds === undefined) throw new Error('--digest goes with --seeds')
-  if (seed !== undefined) return { what: 'seed' as const, seed: family + whole('--seed', seed), trace, fair }
+  if (seed !== undefined)
+    return { what: 'seed' as const, seed: family + whole('--seed', seed), trace, fair }
   if (plan !== undefined) return { what: 'plan' as const, file: plan, trace }
-  if (shrink !== undefined) return { what: 'shrink' as const, seed: family + whole('--shrink', shrink), fair }
+  if (shrink !== undefined)
+    return { what: 'shrink' as const, seed: family + whole('--shrink', shrink), fair }
   const workers = Math.max(1, whole('--workers', values.workers))
   if (minutes === undefined)
     return { what: 'seeds' as const, ...range(seeds ?? ''), family, digest, fair, workers }

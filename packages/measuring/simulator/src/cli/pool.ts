@@ -22,7 +22,8 @@ export async function runAll(
     for (let seed = next(); seed !== undefined; seed = next()) note(reportSeed(seed, mode))
     return
   }
-  const nextBatch = (): string[] => Array.from({ length: BATCH }, next).filter((seed) => seed !== undefined)
+  const nextBatch = (): string[] =>
+    Array.from({ length: BATCH }, next).filter((seed) => seed !== undefined)
   const runOnThread = async (): Promise<void> => {
     const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData: mode })
     try {

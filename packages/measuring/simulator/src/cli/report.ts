@@ -61,7 +61,9 @@ export function summary({ plan, trace, violations, tookMs }: RunResult): string 
   const byType = Map.groupBy(trace.events, ({ type }) => type)
   const count = (type: TraceEvent['type']): number => byType.get(type)?.length ?? 0
   const gone = (byType.get('gone') ?? []).map(({ node }) => node)
-  const responses = trace.events.flatMap((event) => (event.type === 'answered' ? event.response : []))
+  const responses = trace.events.flatMap((event) =>
+    event.type === 'answered' ? event.response : []
+  )
   const answers = Map.groupBy(responses, (one) => (one.ok ? `${one.op} ok` : one.failure.code))
   const { n, r, w } = world.node.quorum
   return [
@@ -78,7 +80,9 @@ export function summary({ plan, trace, violations, tookMs }: RunResult): string 
   ].join('\n')
 }
 
-const FLAG_OF_FAMILY = Object.fromEntries(FAMILIES.map(({ flag, prefix }) => [prefix, `--${flag} `]))
+const FLAG_OF_FAMILY = Object.fromEntries(
+  FAMILIES.map(({ flag, prefix }) => [prefix, `--${flag} `])
+)
 
 /** A failed seed: the first violation, and the command that repeats the run. */
 export function failure({ seed, failed, first }: Report, fair: boolean): string {
@@ -137,8 +141,13 @@ export class Tally {
   note(run: Report): void {
     if (run.failed.length > 0) console.log(failure(run, this.#fair))
     this.#early.set(numberOf(run.seed), run)
-    for (let next = this.#early.get(this.#next); next !== undefined; next = this.#early.get(this.#next)) {
-      if (this.#runs > 0 && this.#runs % PROGRESS_RUNS === 0) console.log(`so far ${this.#totals()}`)
+    for (
+      let next = this.#early.get(this.#next);
+      next !== undefined;
+      next = this.#early.get(this.#next)
+    ) {
+      if (this.#runs > 0 && this.#runs % PROGRESS_RUNS === 0)
+        console.log(`so far ${this.#totals()}`)
       this.#early.delete(this.#next++)
       this.#count(next)
     }

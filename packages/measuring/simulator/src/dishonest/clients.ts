@@ -47,7 +47,8 @@ export class OwnedClient extends PlannedClient {
 
   protected take(step: ClientStep, _: string, at: number): void {
     const { op, key, node, knowing, proof } = step
-    const written = op === 'get' ? undefined : { key, entry: this.#entryOf(step, at), isAcknowledged: false }
+    const written =
+      op === 'get' ? undefined : { key, entry: this.#entryOf(step, at), isAcknowledged: false }
     if (written !== undefined && proof !== 'forged') this.#written.push(written)
     const request: ClientRequest =
       written === undefined

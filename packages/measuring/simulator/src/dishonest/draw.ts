@@ -46,7 +46,13 @@ export function drawDishonestPlan(seed: string, fair: boolean): Plan {
       (how): FaultStep => ({ atMs: 0, do: 'lie', node, how })
     )
   })
-  const faults = drawFaults(prng.fork('faults'), { nodes, founders, spanMs: SPAN_MS, isRing: false, fair })
+  const faults = drawFaults(prng.fork('faults'), {
+    nodes,
+    founders,
+    spanMs: SPAN_MS,
+    isRing: false,
+    fair
+  })
   return {
     seed,
     nodes,
@@ -67,7 +73,12 @@ export function drawDishonestPlan(seed: string, fair: boolean): Plan {
 }
 
 /** clients.ts says what the steps mean. */
-function drawClient(prng: Prng, name: string, nodes: readonly NodeId[], keys: Plan['keys']): ClientPlan {
+function drawClient(
+  prng: Prng,
+  name: string,
+  nodes: readonly NodeId[],
+  keys: Plan['keys']
+): ClientPlan {
   const length = 6 + prng.below(10)
   const steps = Array.from({ length }, (_, at): ClientStep => {
     const op = prng.pick(['get', 'get', 'put', 'put', 'put', 'delete'] as const)
@@ -77,7 +88,9 @@ function drawClient(prng: Prng, name: string, nodes: readonly NodeId[], keys: Pl
       op,
       key: prng.pick(keys).key,
       knowing: prng.chance(0.4),
-      ...(op === 'put' && { tag: `${prng.pick(['fine', 'fine', 'fine', 'spam', 'rude'])}-${name}.${at}` }),
+      ...(op === 'put' && {
+        tag: `${prng.pick(['fine', 'fine', 'fine', 'spam', 'rude'])}-${name}.${at}`
+      }),
       ...(op === 'put' && name === OWNER && prng.chance(at < 3 ? 0.9 : 0.25) && { code: true }),
       ...(op !== 'get' && prng.chance(0.05) && { proof: 'forged' })
     }

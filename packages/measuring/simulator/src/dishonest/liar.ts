@@ -53,7 +53,11 @@ function liar(node: NodeLike, { self, boot }: NodeInit, lies: readonly Lie[]): N
     },
     deadline: () => node.deadline(),
     step(input, now, wall) {
-      if (input.type !== 'message.received' || !('key' in input.message) || !isOwned(input.message.key))
+      if (
+        input.type !== 'message.received' ||
+        !('key' in input.message) ||
+        !isOwned(input.message.key)
+      )
         return node.step(input, now, wall)
       const { from, message } = input
       const { key } = message
@@ -79,12 +83,15 @@ function liar(node: NodeLike, { self, boot }: NodeInit, lies: readonly Lie[]): N
 
   function falseRecord(key: Key): ObjectRecord {
     const history = [EMPTY_RECORD, ...(received.get(key) ?? [])]
-    const entries = history.at(-1)?.siblings.flatMap(({ state }) => decodeEntries(key, state) ?? []) ?? []
+    const entries =
+      history.at(-1)?.siblings.flatMap(({ state }) => decodeEntries(key, state) ?? []) ?? []
     switch (prng.pick(lies)) {
       case 'alter': {
         const at = prng.below(entries.length || 1)
         const change = prng.pick([{ body: '"evil"' }, { seq: 1_000_000 }])
-        const altered = entries.map((entry, index) => (index === at ? { ...entry, ...change } : entry))
+        const altered = entries.map((entry, index) =>
+          index === at ? { ...entry, ...change } : entry
+        )
         return ownedRecord(key, altered)
       }
       case 'drop':

@@ -83,7 +83,8 @@ export function runDishonest(plan: Plan, world: World, faults: Faults): Violatio
   function* checkKept({ key, entry }: Written): Iterable<Violation> {
     const isIn = ({ entries = [] }: Sighting): boolean => covers(entries, entry)
     const lacks = `lacks ${show(key, entry)}`
-    if (!lastOf('stored', key).some(isIn)) yield { check: 'kept', message: `every honest disk ${lacks}` }
+    if (!lastOf('stored', key).some(isIn))
+      yield { check: 'kept', message: `every honest disk ${lacks}` }
     const lastGets = lastOf('answered', key).filter(({ at }) => at >= lastLookAt)
     for (const get of lastGets)
       if (!isIn(get)) yield { check: 'kept', message: `the last get at ${get.node} ${lacks}` }
@@ -106,7 +107,9 @@ function sightingsIn(events: readonly TraceEvent[]): Sighting[] {
     if (event.type === 'asked') keys.set(`${node} ${event.call}`, event.request.key)
     if (event.type === 'stored' && (event.record !== undefined || event.forgotten)) {
       const { key, record, forgotten } = event
-      return [{ node, key, at, how: 'stored', entries: record ? entriesOf(key, record) : [], forgotten }]
+      return [
+        { node, key, at, how: 'stored', entries: record ? entriesOf(key, record) : [], forgotten }
+      ]
     }
     if ((event.type !== 'answered' && event.type !== 'shown') || !event.response.ok) return []
     const key = event.type === 'shown' ? event.key : (keys.get(`${node} ${event.call}`) as Key)
@@ -114,13 +117,20 @@ function sightingsIn(events: readonly TraceEvent[]): Sighting[] {
   })
 }
 
-function entriesOf(key: Key, { siblings: [only, ...more] }: ObjectRecord): SignedEntry[] | undefined {
+function entriesOf(
+  key: Key,
+  { siblings: [only, ...more] }: ObjectRecord
+): SignedEntry[] | undefined {
   return only === undefined || more.length > 0 ? undefined : decodeEntries(key, only.state)
 }
 
 function entriesIn(key: Key, response: ClientResponse & { ok: true }): SignedEntry[] | undefined {
   const state =
-    response.op === 'get' ? response.replies[0]?.value : 'value' in response ? response.value : undefined
+    response.op === 'get'
+      ? response.replies[0]?.value
+      : 'value' in response
+        ? response.value
+        : undefined
   return state === undefined ? [] : decodeEntries(key, state)
 }
 
@@ -128,7 +138,9 @@ function checkAuthentic(sightings: readonly Sighting[], written: readonly Writte
   const signed = new Set(written.map(({ key, entry }) => show(key, entry)))
   return sightings.flatMap(({ node, key, at, how, entries }) => {
     const rules = rulesOf(entries ?? [])
-    const wrong = entries?.find((entry) => !signed.has(show(key, entry)) || !permits(key, rules, entry))
+    const wrong = entries?.find(
+      (entry) => !signed.has(show(key, entry)) || !permits(key, rules, entry)
+    )
     if (entries !== undefined && wrong === undefined) return []
     const message = `${node} has ${how} ${wrong ? show(key, wrong) : 'a malformed record'}`
     return { check: 'authentic', at, message }
@@ -141,8 +153,12 @@ function checkRollbacks(sightings: readonly Sighting[]): Violation[] {
     if (how !== 'stored') return []
     const before = forgotten ? [] : (copies.get(`${node} ${key}`) ?? [])
     copies.set(`${node} ${key}`, entries)
-    const lost = before.find((entry) => permits(key, rulesOf(entries), entry) && !covers(entries, entry))
-    return lost === undefined ? [] : { check: 'rollback', at, message: `${node} has lost ${show(key, lost)}` }
+    const lost = before.find(
+      (entry) => permits(key, rulesOf(entries), entry) && !covers(entries, entry)
+    )
+    return lost === undefined
+      ? []
+      : { check: 'rollback', at, message: `${node} has lost ${show(key, lost)}` }
   })
 }
 
@@ -154,7 +170,9 @@ function isDue(
 ): boolean {
   const all = written.filter((other) => other.key === key).map((other) => other.entry)
   const rivals = all.filter((other) => covers([other], entry))
-  const allRules = all.flatMap(({ kind, body }) => (kind === 'rules' ? (parseRules(body) ?? []) : []))
+  const allRules = all.flatMap(({ kind, body }) =>
+    kind === 'rules' ? (parseRules(body) ?? []) : []
+  )
   const wasStored = sightings.some(
     (one) => one.how === 'stored' && one.key === key && covers(one.entries ?? [], entry)
   )
@@ -174,7 +192,9 @@ function permits(key: Key, rules: Rules, entry: SignedEntry): boolean {
 
 /** Whether the entries have this one, or one that supersedes it. */
 function covers(entries: readonly SignedEntry[], entry: SignedEntry): boolean {
-  return entries.some((other) => slotOf(other) === slotOf(entry) && compareEntries(other, entry) >= 0)
+  return entries.some(
+    (other) => slotOf(other) === slotOf(entry) && compareEntries(other, entry) >= 0
+  )
 }
 
 function show(key: Key, { author, name, seq, kind, body }: SignedEntry): string {

@@ -94,7 +94,14 @@ function shopper(prng: Prng, at: number, nodes: readonly string[], shared: numbe
       const thinkMs = Math.round(prng.next() * 2_000)
       const tag = `${name}.${session}.${round}`
       steps.push({ thinkMs, node, op: 'get', key, knowing: false })
-      steps.push({ thinkMs: Math.round(prng.next() * 1_000), node, op: 'put', key, knowing: true, tag })
+      steps.push({
+        thinkMs: Math.round(prng.next() * 1_000),
+        node,
+        op: 'put',
+        key,
+        knowing: true,
+        tag
+      })
     }
   }
   return { name, steps }

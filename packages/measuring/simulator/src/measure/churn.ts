@@ -24,12 +24,20 @@ const MINUTE: Millis = 60_000
 
 export function measureChurn(options: typeof CHURN_DEFAULTS): Results {
   const { nodes, objects, hours, reads, seed } = options
-  const counts = { nodesThatLeft: 0, readsAnswered: 0, found: 0, failed: 0, searched: 0, holding: 0 }
+  const counts = {
+    nodesThatLeft: 0,
+    readsAnswered: 0,
+    found: 0,
+    failed: 0,
+    searched: 0,
+    holding: 0
+  }
   /** The nodes that a coordinator has asked for its present read, by `coordinator key`. */
   const asked = new Map<string, Set<NodeId>>()
   /** The keys of the gets, by their calls. */
   const gets = new Map<number, Key>()
-  const holdsObject = (node: NodeId, key: Key): boolean => large.holds(node, key).siblings.length > 0
+  const holdsObject = (node: NodeId, key: Key): boolean =>
+    large.holds(node, key).siblings.length > 0
   const note = (key: Key, response: ClientResponse): void => {
     counts.readsAnswered++
     if (!response.ok || response.op !== 'get') return void counts.failed++
@@ -77,7 +85,9 @@ export function measureChurn(options: typeof CHURN_DEFAULTS): Results {
   }
   world.agenda.pass(MINUTE)
   const { searched, holding, found, ...totals } = counts
-  const objectsLost = keys.filter((key) => !large.live.some((node) => holdsObject(node, key))).length
+  const objectsLost = keys.filter(
+    (key) => !large.live.some((node) => holdsObject(node, key))
+  ).length
   return {
     ...options,
     ...totals,

@@ -33,7 +33,10 @@ export function measureFilling({ nodes, room, tries, seed }: typeof FILLING_DEFA
     node: { storageBytes, ownerStorageBytes: storageBytes },
     listen: (event) => {
       if (event.type !== 'stored' || event.record === undefined) return
-      const bytes = bytesByOwner(event.record, null).reduce((sum, holding) => sum + holding.bytes, 0)
+      const bytes = bytesByOwner(event.record, null).reduce(
+        (sum, holding) => sum + holding.bytes,
+        0
+      )
       held.getOrInsertComputed(event.node, () => new Map()).set(event.key, bytes)
     }
   })

@@ -45,7 +45,9 @@ export function measureGroups(options: typeof GROUPS_DEFAULTS): Results {
   messages.clear()
   const failed = write(large, writes)
   const sent = Math.max(...messages.values())
-  const changes = countsOf(large, 'orderedChanges').map((count, at) => count - (changesBefore[at] as number))
+  const changes = countsOf(large, 'orderedChanges').map(
+    (count, at) => count - (changesBefore[at] as number)
+  )
   for (let born = 0; born < joining; born++) large.grow()
   const movedMs = joining === 0 ? 0 : rest(large)
   const after = joining === 0 ? before : statusOf(large)
@@ -63,7 +65,8 @@ export function measureGroups(options: typeof GROUPS_DEFAULTS): Results {
     writesOfTheBusiest: Math.max(...changes),
     messagesOfTheBusiest: sent,
     movedMs,
-    movedMembers: after.flatMap((view) => membersOf(view).filter((node) => isNew(node, view.group))).length,
+    movedMembers: after.flatMap((view) => membersOf(view).filter((node) => isNew(node, view.group)))
+      .length,
     mostLeadsAfter: most(after.map(({ leader }) => leader ?? ''))
   }
 }
@@ -73,7 +76,11 @@ function write(large: LargeWorld, writes: number): number {
   const { world, prng, live } = large
   let [answered, failed] = [0, 0]
   for (let at = 0; at < writes; at++) {
-    const request = { op: 'put', key: orderedKey(`${writes}/${at}`), value: encodeValue(at) } as const
+    const request = {
+      op: 'put',
+      key: orderedKey(`${writes}/${at}`),
+      value: encodeValue(at)
+    } as const
     world.ask(prng.pick(live), 'client', request, {
       answered: ({ ok }) => {
         answered++
@@ -88,7 +95,8 @@ function write(large: LargeWorld, writes: number): number {
 
 /** Lets time pass until the groups are at rest. Returns how long they kept changing. @throws Error if they never stop */
 function rest(large: LargeWorld): Millis {
-  const changes = (): string => [countsOf(large, 'leaderships'), countsOf(large, 'memberChanges')].join()
+  const changes = (): string =>
+    [countsOf(large, 'leaderships'), countsOf(large, 'memberChanges')].join()
   let [last, changedAt] = ['', 0]
   for (let now = 0; now - changedAt < REST_MS; now += 1_000) {
     if (now > GIVE_UP_MS) throw new Error('the members or leaders of the groups keep changing')

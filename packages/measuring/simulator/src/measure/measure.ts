@@ -32,7 +32,9 @@ const MEASUREMENTS: Readonly<Record<string, Measurement>> = {
  */
 export function measure(name: string, args: readonly string[]): Results {
   if (!Object.hasOwn(MEASUREMENTS, name))
-    throw new Error(`there is no measurement "${name}"; there are ${Object.keys(MEASUREMENTS).join(', ')}`)
+    throw new Error(
+      `there is no measurement "${name}"; there are ${Object.keys(MEASUREMENTS).join(', ')}`
+    )
   const { defaults, run } = MEASUREMENTS[name] as Measurement
   const settings: Record<string, unknown> = { ...defaults }
   for (const arg of args) {

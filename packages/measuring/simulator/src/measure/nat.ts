@@ -75,7 +75,8 @@ export function measureNat(options: typeof NAT_DEFAULTS): Results {
   }
   world.agenda.pass(60_000)
   tookMs.sort((a, b) => a - b)
-  const getMs = (share: number): Millis => Math.round(tookMs[Math.floor(share * tookMs.length)] ?? 0)
+  const getMs = (share: number): Millis =>
+    Math.round(tookMs[Math.floor(share * tookMs.length)] ?? 0)
   return {
     ...options,
     succeeded: counts.succeeded / (requests - counts.broken),

@@ -51,7 +51,8 @@ export function measurePartition(options: typeof PARTITION_DEFAULTS): Results {
   const sides = [live.slice(0, nodes / 2), live.slice(nodes / 2)] as const
   for (const [from, to] of bothWays(...sides)) world.cut(from, to)
   world.agenda.pass(10_000)
-  for (let at = 0; at < written; at++) put(prng.pick(keys), `second ${at}`, sides[at % 2] as string[])
+  for (let at = 0; at < written; at++)
+    put(prng.pick(keys), `second ${at}`, sides[at % 2] as string[])
   world.agenda.pass(20_000)
 
   for (const [from, to] of bothWays(...sides)) world.heal(from, to)

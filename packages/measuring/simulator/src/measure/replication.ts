@@ -47,7 +47,10 @@ export function measureReplication(options: typeof REPLICATION_DEFAULTS): Result
 }
 
 /** What one strategy costs over the whole time. */
-function dayOf(program: Program, { nodes, hours, bytes: stateBytes, seed }: typeof REPLICATION_DEFAULTS) {
+function dayOf(
+  program: Program,
+  { nodes, hours, bytes: stateBytes, seed }: typeof REPLICATION_DEFAULTS
+) {
   const sent: Message[] = []
   const listen = (event: TraceEvent): void => {
     if (event.type === 'sent' && ABOUT_COPIES.has(event.message.type)) sent.push(event.message)

@@ -41,7 +41,10 @@ export function measureWatching(options: typeof WATCHING_DEFAULTS): Results {
   simulation.advance(REST_MS)
   const nodeOf = (watcher: number): string => `n${watcher % nodes}`
   // Watchers with the same address would share a run of the handler.
-  const callerOf = (watcher: number) => ({ id: nodeOf(watcher), address: `fd00::${watcher.toString(16)}` })
+  const callerOf = (watcher: number) => ({
+    id: nodeOf(watcher),
+    address: `fd00::${watcher.toString(16)}`
+  })
   const watch = (watcher: number, seen?: unknown): Watch =>
     simulation.watch(nodeOf(watcher), { op: 'get', key: KEY }, callerOf(watcher), seen)
   let all = Array.from({ length: watchers }, (_, at) => watch(at))

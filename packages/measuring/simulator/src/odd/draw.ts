@@ -31,7 +31,12 @@ export function drawOddPlan(seed: string, fair: boolean): Plan {
   const traits = unusual.map((node) => ({ node, how: isMixed ? prng.pick(oddities) : main }))
   const diesAtMs = SETTLING_MS + prng.below(SPAN_MS)
   const faults = traits.flatMap(({ node, how }, at): FaultStep[] => [
-    { atMs: prng.below(1_000) + 1_000 * at, do: 'join', node, via: prng.pick(nodes.slice(0, ordinary + at)) },
+    {
+      atMs: prng.below(1_000) + 1_000 * at,
+      do: 'join',
+      node,
+      via: prng.pick(nodes.slice(0, ordinary + at))
+    },
     { atMs: 0, do: 'odd', node, how },
     ...(how === 'one-address' ? [{ atMs: diesAtMs, do: 'die', node } as const] : [])
   ])
@@ -41,7 +46,11 @@ export function drawOddPlan(seed: string, fair: boolean): Plan {
     const key = hasOrdered && at % 6 === 5 ? orderedKey(`k${at}`) : `k${at}`
     return at % 2 === 0 ? { key } : { key, program: prng.pick(['register', 'set']) }
   })
-  const calm = drawWorld(prng.fork('world'), { nodes: nodes.length, calm: true, forgetAfterMs: 30_000 })
+  const calm = drawWorld(prng.fork('world'), {
+    nodes: nodes.length,
+    calm: true,
+    forgetAfterMs: 30_000
+  })
   return {
     seed,
     nodes,
@@ -57,7 +66,12 @@ export function drawOddPlan(seed: string, fair: boolean): Plan {
         orderedGroups: 4,
         ...{ isPrivate: !isOpen, limitsCopies: isOpen, isOpenNetwork: isOpen }
       },
-      links: { ...calm.links, latency: { ...exactly(1), spreadMs: 50 }, farthest: 2, duplication: 0 },
+      links: {
+        ...calm.links,
+        latency: { ...exactly(1), spreadMs: 50 },
+        farthest: 2,
+        duplication: 0
+      },
       overlay: { ...OVERLAY_DEFAULTS, timeoutMs: 5_000, refreshMs: 60_000 },
       presence: { ...calm.presence, told: 1 }
     },
@@ -84,7 +98,10 @@ function drawClient(
       op,
       key,
       knowing: true,
-      ...(op === 'put' && { tag: `${name}.${at}`, ...(program === undefined ? { padding: 300 } : {}) }),
+      ...(op === 'put' && {
+        tag: `${name}.${at}`,
+        ...(program === undefined ? { padding: 300 } : {})
+      }),
       ...(at === 0 && { code: true, absent: prng.chance(0.5) })
     }
   })

@@ -31,7 +31,10 @@ export function addParticipant(
   id: NodeId,
   contacts: readonly NodeId[],
   clock: ClockOptions,
-  { oddity, behindNat = false }: { readonly oddity: Oddity | undefined; readonly behindNat?: boolean }
+  {
+    oddity,
+    behindNat = false
+  }: { readonly oddity: Oddity | undefined; readonly behindNat?: boolean }
 ): void {
   const { limits, aheadMs = 0, ...machine }: Traits = oddity === undefined ? {} : ODDITIES[oddity]
   const lowered = limits && { options: limitsByAuthor(limits) }

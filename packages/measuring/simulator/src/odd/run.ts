@@ -22,7 +22,9 @@ export function runOdd(plan: Plan, world: World): Violation[] {
   const { agenda, trace } = world
   // Until the overlay has forgotten a dead node, a get may be unable to tell that an object does not exist.
   const recoveryMs = plan.world.presence.forgetAfterMs + plan.world.node.preferenceAgeMs + 10_000
-  const deaths = plan.faults.flatMap((fault) => (fault.do === 'die' ? FOUNDING_MS + fault.atMs : []))
+  const deaths = plan.faults.flatMap((fault) =>
+    fault.do === 'die' ? FOUNDING_MS + fault.atMs : []
+  )
   agenda.run(FOUNDING_MS)
 
   trace.add('', { type: 'phase', name: 'safety' })
@@ -55,7 +57,11 @@ function judge(
   const holders = new Map<string, Set<NodeId>>()
 
   /** Notes a put in `current`. Returns the name of the check that the answer fails, and how it fails. */
-  const verdictOn = (asked: Asked, response: ClientResponse, at: Millis): [string, string] | undefined => {
+  const verdictOn = (
+    asked: Asked,
+    response: ClientResponse,
+    at: Millis
+  ): [string, string] | undefined => {
     const { request, client } = asked
     const [tag, tags] = [tagOf(request), current.get(request.key)]
     if (!response.ok) {
@@ -67,7 +73,9 @@ function judge(
       current.set(request.key, [tag])
       const copies = holders.get(tag)?.size ?? 0
       // The trace does not show the entries of Raft logs.
-      return copies >= w || isOrdered(request.key) ? undefined : ['copies', `succeeded with ${copies} copies`]
+      return copies >= w || isOrdered(request.key)
+        ? undefined
+        : ['copies', `succeeded with ${copies} copies`]
     }
     if (response.op !== 'get' || tags === undefined) return undefined
     if (response.replies.length === 0) return ['found', 'said "not found"']
@@ -86,7 +94,8 @@ function judge(
     const asked = open.get(event.call) as Asked
     open.delete(event.call)
     const [check, what] = verdictOn(asked, event.response, event.at) ?? []
-    if (check !== undefined) violations.push({ check, at: event.at, message: `${show(asked)} ${what}` })
+    if (check !== undefined)
+      violations.push({ check, at: event.at, message: `${show(asked)} ${what}` })
   }
   for (const asked of open.values())
     violations.push({ check: 'served', at: asked.at, message: `${show(asked)} was never answered` })

@@ -40,7 +40,10 @@ export const ACCOUNT: Handlers = {
     const { balance, received } = state as Account
     const [{ amount, item }] = incoming.args as [Transfer]
     if (amount === REFUSED_AMOUNT) return { fails: 'REFUSED' }
-    return { state: { ...state, balance: balance + amount, received: [...received, item] }, reply: item }
+    return {
+      state: { ...state, balance: balance + amount, received: [...received, item] },
+      reply: item
+    }
   },
   onAnswer: ({ state, incoming: { kind, context, value, body, error } }) => {
     const { balance, answers } = state as Account
@@ -48,7 +51,11 @@ export const ACCOUNT: Handlers = {
     const refund = kind === 'message' && error !== undefined ? amount : 0
     const result = (error as Properties | undefined)?.code ?? value ?? body ?? null
     return {
-      state: { ...state, balance: balance + refund, answers: [...answers, [kind as string, item, result]] }
+      state: {
+        ...state,
+        balance: balance + refund,
+        answers: [...answers, [kind as string, item, result]]
+      }
     }
   }
 }
@@ -56,7 +63,13 @@ export const ACCOUNT: Handlers = {
 function sendsOf(transfer: Transfer): Send[] {
   const context = encodeValue(transfer)
   return [
-    { kind: 'message', to: transfer.to, method: 'deposit', content: encodeValue([transfer]), context },
+    {
+      kind: 'message',
+      to: transfer.to,
+      method: 'deposit',
+      content: encodeValue([transfer]),
+      context
+    },
     {
       kind: 'webhook',
       to: DESTINATION,

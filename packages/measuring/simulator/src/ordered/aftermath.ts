@@ -36,7 +36,13 @@ export class Aftermath {
   readonly #prng: Prng
   #clients = 0
 
-  constructor(plan: Plan, world: World, faults: Faults, history: Call[], changes: readonly MemberChange[]) {
+  constructor(
+    plan: Plan,
+    world: World,
+    faults: Faults,
+    history: Call[],
+    changes: readonly MemberChange[]
+  ) {
     this.#changes = changes
     this.#plan = plan
     this.#world = world
@@ -95,11 +101,15 @@ export class Aftermath {
     // The log on a restored disk may name members that have left since. And a node that left while it was unreachable was not replaced.
     const isRestored = [...this.#world.hosts.values()].some(({ disk }) => disk.isReplaced)
     for (const { id, left } of this.#world.hosts.values())
-      if (harmed.size > 0 && left && (isRestored || mayLeaveInSilence(this.#plan, id))) harmed.add(id)
+      if (harmed.size > 0 && left && (isRestored || mayLeaveInSilence(this.#plan, id)))
+        harmed.add(id)
     const lost = groups.filter(({ state }) => state === 'lost')
     const isBeyondMargin = ({ group, era }: GroupView): boolean =>
       harmed.size > bestMargin(this.#changes, group, era)
-    if (lost.length > 0 && lost.every((group) => isDestroyed(group, harmed) && isBeyondMargin(group)))
+    if (
+      lost.length > 0 &&
+      lost.every((group) => isDestroyed(group, harmed) && isBeyondMargin(group))
+    )
       this.#recover()
     const group = groups.find(({ state }) => state !== 'serving')
     return group && showGroup(group)
@@ -146,7 +156,8 @@ export class Aftermath {
       )
       return end - start > REQUEST_MS && !(isDamaged && this.#mayLoseValues)
     })
-    const outcome = call?.response?.ok === false ? call.response.failure.message : 'it took too long'
+    const outcome =
+      call?.response?.ok === false ? call.response.failure.message : 'it took too long'
     return call && `${call.id} at ${call.step.node}: ${outcome}`
   }
 
@@ -169,7 +180,9 @@ export class Aftermath {
     const call = this.#ask(keys.map(({ key }) => ({ op: 'get', key }))).find(
       ({ response }) => itemsOf(response)?.filter(isTick).length !== TICKS
     )
-    return call && `${call.id} shows [${itemsOf(call.response)?.join(' ')}] instead of ${TICKS} ticks`
+    return (
+      call && `${call.id} shows [${itemsOf(call.response)?.join(' ')}] instead of ${TICKS} ticks`
+    )
   }
 
   /** The nodes that should be the members of a group, the leader first. */
@@ -177,7 +190,8 @@ export class Aftermath {
     const { placement, quorum, partitions, orderedGroups } = this.#plan.world.node
     const live = this.#live
     const ids = live.map(({ id }) => id)
-    const members = live[0]?.disk.membership?.members.filter(({ status }) => status === 'joined') ?? []
+    const members =
+      live[0]?.disk.membership?.members.filter(({ status }) => status === 'joined') ?? []
     const ring = new Ring('', partitions)
     ring.make(members)
     const lists = Array.from({ length: orderedGroups }, (_, one) =>
@@ -202,8 +216,11 @@ export class Aftermath {
       const isRight =
         (current.length === homes.length || this.#lacksSuccessor) &&
         homes.every((node) => current.includes(node))
-      const hasSpare = members.length > homes.length && homes.length === this.#plan.world.node.quorum.n
-      return state !== 'serving' || outgoing !== undefined || leader !== homes[0] || !isRight || hasSpare
+      const hasSpare =
+        members.length > homes.length && homes.length === this.#plan.world.node.quorum.n
+      return (
+        state !== 'serving' || outgoing !== undefined || leader !== homes[0] || !isRight || hasSpare
+      )
     })
     return group && `${showGroup(group)}, but its homes are ${this.#homesOf(group.group).join(' ')}`
   }
@@ -211,7 +228,9 @@ export class Aftermath {
   /** Describes data that should have been removed from a disk. The keys are those of packages/ordered/order/src/disk/layout.ts. */
   #leftovers(): string | undefined {
     const { orderedGroups, receiptMs } = this.#plan.world.node
-    const leaving = [...this.#world.hosts.values()].find((host) => host.isUp && !this.#live.includes(host))
+    const leaving = [...this.#world.hosts.values()].find(
+      (host) => host.isUp && !this.#live.includes(host)
+    )
     // A leaving node keeps its memberships until another node joins.
     if (leaving !== undefined && this.#lacksSuccessor) return undefined
     if (leaving !== undefined && countKeys(leaving, 'G') > 0)
@@ -225,7 +244,8 @@ export class Aftermath {
         const isFull = homes.length === this.#plan.world.node.quorum.n
         if (isFull && countKeys(host, `${prefix}l`) > 0)
           return `${what} entries that all members have applied`
-        if (2 * receiptMs < TIDY_MS && countKeys(host, `${prefix}dr`) > 0) return `${what} old receipts`
+        if (2 * receiptMs < TIDY_MS && countKeys(host, `${prefix}dr`) > 0)
+          return `${what} old receipts`
       }
     }
     return undefined
@@ -247,7 +267,12 @@ export class Aftermath {
       retries: 2
     }))
     const name = `z${this.#clients++}`
-    const client = new OrderedClient({ name, steps: planned }, this.#plan, this.#world, this.#history)
+    const client = new OrderedClient(
+      { name, steps: planned },
+      this.#plan,
+      this.#world,
+      this.#history
+    )
     const before = this.#history.length
     client.begin()
     this.#world.agenda.run(Number.POSITIVE_INFINITY, () => client.isDone)
@@ -262,7 +287,9 @@ export class Aftermath {
   get #live(): Host[] {
     const hosts = [...this.#world.hosts.values()]
     const hasLeft = (id: NodeId): boolean =>
-      hosts.some(({ isUp, disk }) => isUp && ['leaving', 'left'].includes(ringStatusOf(disk.membership, id)))
+      hosts.some(
+        ({ isUp, disk }) => isUp && ['leaving', 'left'].includes(ringStatusOf(disk.membership, id))
+      )
     return hosts.filter(({ id, isUp }) => isUp && !hasLeft(id))
   }
 
@@ -280,7 +307,8 @@ const RECOVERIES = 6
 function isDestroyed({ members, outgoing }: GroupView, harmed: ReadonlySet<NodeId>): boolean {
   const hasData = ({ node, state }: GroupView['members'][number]): boolean =>
     state === 'current' || (state !== 'lost' && !harmed.has(node))
-  const isShort = (set: GroupView['members']): boolean => 2 * set.filter(hasData).length <= set.length
+  const isShort = (set: GroupView['members']): boolean =>
+    2 * set.filter(hasData).length <= set.length
   return harmed.size > 0 && (isShort(members) || (outgoing !== undefined && isShort(outgoing)))
 }
 

@@ -20,11 +20,18 @@ const TIMEOUT_MS = 2_300
 type Read = (node: NodeId, afterMs: number) => void
 
 /** Returns the function that is told of each moment, and strikes if an aim of the plan waits for it. */
-export function takeAim(plan: Plan, world: World, faults: Faults, read: Read): (moment: Moment) => void {
+export function takeAim(
+  plan: Plan,
+  world: World,
+  faults: Faults,
+  read: Read
+): (moment: Moment) => void {
   const { agenda, hosts } = world
   const prng = createPrng(`${plan.seed}/aims`)
   /** How many more times each aim may strike. */
-  const strikesLeft = new Map(plan.faults.flatMap((step) => (step.do === 'aim' ? [[step, step.times]] : [])))
+  const strikesLeft = new Map(
+    plan.faults.flatMap((step) => (step.do === 'aim' ? [[step, step.times]] : []))
+  )
   return (moment) => {
     for (const [aim, left] of strikesLeft) {
       if (aim.on !== moment.is || left === 0 || agenda.now < FOUNDING_MS + aim.atMs) continue
@@ -67,7 +74,10 @@ export function takeAim(plan: Plan, world: World, faults: Faults, read: Read): (
    * cannot hear each other, time out. It then grants both pre-votes at once.
    */
   function tie(leader: NodeId, followers: readonly NodeId[], forMs: number): void {
-    const [from, to] = [followers.slice(0, followers.length >> 1), followers.slice(followers.length >> 1)]
+    const [from, to] = [
+      followers.slice(0, followers.length >> 1),
+      followers.slice(followers.length >> 1)
+    ]
     faults.strike({ atMs: 0, do: 'cut', from, to, forMs })
     faults.strike({ atMs: 0, do: 'cut', from: to, to: from, forMs })
     faults.strike({ atMs: 0, do: 'crash', node: leader, forMs: 1 })

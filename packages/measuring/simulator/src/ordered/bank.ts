@@ -43,11 +43,15 @@ export class Bank extends Workload {
     const until = agenda.now + DRAIN_MS
     for (;;) {
       // Webhooks and answers cause no further sends, so an outbox that is empty stays empty.
-      const waiting = ACCOUNTS.map((name) => this.#waitingAt(name)).find((what) => what !== undefined)
+      const waiting = ACCOUNTS.map((name) => this.#waitingAt(name)).find(
+        (what) => what !== undefined
+      )
       const accounts = waiting === undefined ? this.#readAll() : undefined
       if (accounts !== undefined) return this.#violations(accounts)
       if (agenda.now > until)
-        return [{ check: 'drained', message: waiting ?? 'the accounts cannot be read', at: agenda.now }]
+        return [
+          { check: 'drained', message: waiting ?? 'the accounts cannot be read', at: agenda.now }
+        ]
       agenda.pass(2_000)
     }
   }
@@ -63,10 +67,14 @@ export class Bank extends Workload {
       item: `${from}.${left}.${at}`
     }))
     const [node, key] = [prng.pick(this.plan.nodes), orderedKey(from)]
-    this.send(node, { op: 'put', key, update: true, value: encodeValue({ transfers }) }, (response) => {
-      if (this.isOpen && !response.ok && response.failure.code === 'NOT_FOUND')
-        this.send(node, { op: 'put', key, code: sourceOf('account') })
-    })
+    this.send(
+      node,
+      { op: 'put', key, update: true, value: encodeValue({ transfers }) },
+      (response) => {
+        if (this.isOpen && !response.ok && response.failure.code === 'NOT_FOUND')
+          this.send(node, { op: 'put', key, code: sourceOf('account') })
+      }
+    )
     this.world.agenda.after(prng.below(prng.pick([10, 800])), () => this.#transfer(left - 1))
   }
 
@@ -108,10 +116,20 @@ export class Bank extends Workload {
     const total = all.reduce((sum, { balance }) => sum + balance, 0)
     expect('sum', 'the sum of all accounts', total, accounts.size * OPENING_BALANCE)
     const committed = all.flatMap(({ sent }) => sent.map(({ item }) => item))
-    expect('webhooks', 'the webhooks that were seen', [...this.#seen.keys()].sort(), committed.sort())
+    expect(
+      'webhooks',
+      'the webhooks that were seen',
+      [...this.#seen.keys()].sort(),
+      committed.sort()
+    )
     const ids = [...this.#seen.values()].flatMap((some) => [...some])
     const onePerItem = [this.#seen.size, this.#seen.size]
-    expect('webhooks', 'the ids, and the different ones', [ids.length, new Set(ids).size], onePerItem)
+    expect(
+      'webhooks',
+      'the ids, and the different ones',
+      [ids.length, new Set(ids).size],
+      onePerItem
+    )
     for (const [name, { sent, answers }] of accounts) {
       // The receiver may not have existed yet.
       const missed = new Map(

@@ -88,7 +88,15 @@ export class OrderedClient extends PlannedClient {
       hosts.get(step.node)?.agreedTime ?? this.timeAt(step.node)
     )
     const end = Number.POSITIVE_INFINITY
-    const call: Call = { id, step, expected: known?.tag, start: agenda.now, end, isVoid: true, answers: [] }
+    const call: Call = {
+      id,
+      step,
+      expected: known?.tag,
+      start: agenda.now,
+      end,
+      isVoid: true,
+      answers: []
+    }
     this.#history.push(call)
     const sent = { request, signed: this.proofOf(step, request, id), sentId: this.#idFor(call) }
     this.#attempt(call, sent, step.node, 0)
@@ -119,7 +127,8 @@ export class OrderedClient extends PlannedClient {
       isOver = true
       call.response = response
       if (wasSent && (response?.ok !== false || mayHaveRun(response.failure))) call.isVoid = false
-      if (attempt >= retries || (response !== undefined && !isTransient(response))) return this.#done(call)
+      if (attempt >= retries || (response !== undefined && !isTransient(response)))
+        return this.#done(call)
       const nodes = this.#plan.nodes
       const next = nodes[(nodes.indexOf(node) + 1) % nodes.length] as NodeId
       world.agenda.after(attempt * BACKOFF_MS, () => this.#attempt(call, sent, next, attempt + 1))
@@ -135,7 +144,9 @@ export class OrderedClient extends PlannedClient {
         attempt: { id: sentId, scope: name, elapsedMs, ...(ttlMs === undefined ? {} : { ttlMs }) }
       }),
       ...signed,
-      ...(waitMs === undefined ? {} : { capability: capabilityOf(node, sha256(id + attempt).slice(0, 32)) })
+      ...(waitMs === undefined
+        ? {}
+        : { capability: capabilityOf(node, sha256(id + attempt).slice(0, 32)) })
     }
     const requestOptions = { caller, ...(waitMs === undefined ? {} : { waitMs }) }
     if (!world.ask(node, name, request, { answered, broken: endAttempt }, requestOptions))
@@ -150,7 +161,8 @@ export class OrderedClient extends PlannedClient {
       const tag = response.op === 'get' ? itemsOf(response)?.[0] : step.tag
       this.#known.set(step.key, { context: response.context, tag: tag ?? '' })
     }
-    const isListAbsent = response?.ok === false && response.failure.code === 'NOT_FOUND' && step.op === 'put'
+    const isListAbsent =
+      response?.ok === false && response.failure.code === 'NOT_FOUND' && step.op === 'put'
     if (isListAbsent) this.take({ ...step, tag: `${step.tag}b`, absent: true }, `${call.id}b`)
     else this.begin()
   }
@@ -158,12 +170,21 @@ export class OrderedClient extends PlannedClient {
   #request(step: ClientStep, context: VersionVector | undefined, at: Millis): ClientRequest {
     const { op, key, tag = '', padding, ttlMs } = step
     if (op === 'get') return tag === '' ? { op, key } : { op, key, payload: encodeValue(tag) }
-    const condition = context && (step.matching ? { conditions: { match: [context] } } : { context })
+    const condition =
+      context && (step.matching ? { conditions: { match: [context] } } : { context })
     if (op === 'delete') return { op, key, ...condition }
     const program = this.#plan.keys.find((one) => one.key === key)?.program
     if (program === CLASS)
-      return { op: 'call', key, payload: encodeValue(step.flaw ? [tag, step.flaw] : [tag]), instance: TERMS }
-    const value = { items: [tag], ...(padding === undefined ? {} : { padding: new Uint8Array(padding) }) }
+      return {
+        op: 'call',
+        key,
+        payload: encodeValue(step.flaw ? [tag, step.flaw] : [tag]),
+        instance: TERMS
+      }
+    const value = {
+      items: [tag],
+      ...(padding === undefined ? {} : { padding: new Uint8Array(padding) })
+    }
     return {
       op,
       key,
@@ -181,16 +202,33 @@ export class OrderedClient extends PlannedClient {
     const groups = this.#plan.world.node.orderedGroups
     const group = groupOf(step.key, groups)
     const start = world.agenda.now
-    const question = { kind: 'list', group, prefix: '', after: '', limit, withRecords: true } as const
+    const question = {
+      kind: 'list',
+      group,
+      prefix: '',
+      after: '',
+      limit,
+      withRecords: true
+    } as const
     const told = (report: Report): void => {
       if (report.type !== 'operator.answered' || !('objects' in report.answer)) return this.begin()
       const { objects, unread, next } = report.answer
       for (const { key } of this.#plan.keys) {
-        if (!isOrdered(key) || groupOf(key, groups) !== group || unread.includes(bareKey(key))) continue
-        if (next !== undefined && Buffer.compare(Buffer.from(bareKey(key)), Buffer.from(next)) > 0) continue
-        const { context = {}, siblings = [] } = objects.find((one) => one.key === bareKey(key))?.record ?? {}
+        if (!isOrdered(key) || groupOf(key, groups) !== group || unread.includes(bareKey(key)))
+          continue
+        if (next !== undefined && Buffer.compare(Buffer.from(bareKey(key)), Buffer.from(next)) > 0)
+          continue
+        const { context = {}, siblings = [] } =
+          objects.find((one) => one.key === bareKey(key))?.record ?? {}
         const replies = siblings.map(({ state, dot }) => ({ value: state, dot }))
-        const response = { ok: true, op: 'get', coordinator: '', usage: NO_USAGE, context, replies } as const
+        const response = {
+          ok: true,
+          op: 'get',
+          coordinator: '',
+          usage: NO_USAGE,
+          context,
+          replies
+        } as const
         this.#history.push(readCall(id, { ...step, key }, start, world.agenda.now, response))
       }
       this.begin()

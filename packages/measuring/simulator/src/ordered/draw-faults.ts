@@ -21,7 +21,9 @@ export function drawFaults(prng: Prng, wishes: FaultOptions): FaultStep[] {
   const { nodes, founders, spanMs, fair } = wishes
   const joins = nodes
     .slice(founders)
-    .map((node): FaultStep => ({ atMs: prng.below(spanMs), do: 'join', node, via: nodes[0] as NodeId }))
+    .map(
+      (node): FaultStep => ({ atMs: prng.below(spanMs), do: 'join', node, via: nodes[0] as NodeId })
+    )
   // Each world has only some kinds of fault, so that each kind is frequent somewhere.
   const kinds = KINDS.filter(() => prng.chance(0.3))
   const faults = Array.from({ length: fair ? 0 : 1 + prng.below(8) }, (): FaultStep => {
@@ -72,7 +74,9 @@ export function drawRollback(prng: Prng, nodes: readonly NodeId[]): FaultStep[] 
   return [
     { atMs, do: 'restore', node, forMs, unnoticed: true },
     { atMs, do: 'crash', node: lagging, forMs },
-    ...restarted.map((one): FaultStep => ({ atMs: atMs + forMs - 1, do: 'crash', node: one, forMs: 1 }))
+    ...restarted.map(
+      (one): FaultStep => ({ atMs: atMs + forMs - 1, do: 'crash', node: one, forMs: 1 })
+    )
   ]
 }
 
@@ -96,7 +100,12 @@ const KINDS: readonly Kind[] = [
   ({ node, forMs }) => ({ do: 'stall', node, forMs }),
   ({ node, forMs }) => ({ do: 'sleep', node, forMs }),
   ({ prng, nodes, forMs }) => ({ do: 'partition', from: someOf(prng, nodes), forMs }),
-  ({ prng, nodes, forMs }) => ({ do: 'cut', from: someOf(prng, nodes), to: someOf(prng, nodes), forMs }),
+  ({ prng, nodes, forMs }) => ({
+    do: 'cut',
+    from: someOf(prng, nodes),
+    to: someOf(prng, nodes),
+    forMs
+  }),
   ({ prng, nodes, node, forMs }) => ({
     do: 'flap',
     from: node,
@@ -113,7 +122,11 @@ const KINDS: readonly Kind[] = [
     byMs: prng.pick([-1, 1]) * prng.below(prng.pick([5_000, 100_000, 86_400_000]))
   }),
   ({ prng, node, forMs }) => ({ do: 'slow-disk', node, addMs: prng.below(2_000), forMs }),
-  ({ prng, node, forMs }) => ({ do: prng.pick(['full-disk', 'broken-disk'] as const), node, forMs }),
+  ({ prng, node, forMs }) => ({
+    do: prng.pick(['full-disk', 'broken-disk'] as const),
+    node,
+    forMs
+  }),
   ({ node, forMs }) => ({ do: 'restore', node, forMs }),
   ({ node }) => ({ do: 'wipe', node }),
   ({ prng, node }) => ({ do: 'damage', node, which: prng.below(1_000) }),
@@ -122,11 +135,20 @@ const KINDS: readonly Kind[] = [
     nodes.indexOf(node) >= nodes.length - 2
       ? { do: 'crash', node, forMs }
       : { do: isRing ? prng.pick(['die', 'leave', 'leave', 'remove'] as const) : 'die', node },
-  ({ prng, node, forMs }) => (prng.chance(0.3) ? { do: 'recover', node } : { do: 'stall', node, forMs })
+  ({ prng, node, forMs }) =>
+    prng.chance(0.3) ? { do: 'recover', node } : { do: 'stall', node, forMs }
 ]
 
 /** What is listed twice is twice as likely. */
-const MOMENTS = ['heartbeat', 'entry', 'election', 'election', 'change', 'change', 'snapshot'] as const
+const MOMENTS = [
+  'heartbeat',
+  'entry',
+  'election',
+  'election',
+  'change',
+  'change',
+  'snapshot'
+] as const
 const BLOWS = ['crash', 'stall', 'isolate', 'isolate', 'mute', 'split', 'wipe', 'restore'] as const
 
 const drawAim: Kind = ({ prng, forMs }): Untimed<Aim> => {

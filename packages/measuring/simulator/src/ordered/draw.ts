@@ -3,7 +3,14 @@
 // ../plan/plan.ts explains the fields of a plan, such as `founders`, `knowing` and `markEvery`. In a `fair` run nothing goes wrong.
 
 import type { NodeOptions } from '@halley/cores'
-import { createPrng, type Millis, type NodeId, orderedKey, type Prng, VALUE_BYTES } from '@halley/model'
+import {
+  createPrng,
+  type Millis,
+  type NodeId,
+  orderedKey,
+  type Prng,
+  VALUE_BYTES
+} from '@halley/model'
 import { vary, withRenamedKeys } from '../plan/draw/variations.ts'
 import { drawWorld } from '../plan/draw/world.ts'
 import type { ClientPlan, ClientStep, KeyPlan, Plan } from '../plan/plan.ts'
@@ -40,7 +47,10 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
     nodes,
     founders,
     behindNat: [],
-    clocks: nodes.map(() => ({ offsetMs: prng.below(1_000) - 500, drift: (prng.next() - 0.5) * 0.002 })),
+    clocks: nodes.map(() => ({
+      offsetMs: prng.below(1_000) - 500,
+      drift: (prng.next() - 0.5) * 0.002
+    })),
     world: hasBank ? { ...world, node: { ...world.node, ...BANK } } : world,
     keys,
     clients: drawClients(prng.fork('clients'), { nodes, keys }, spanMs),
@@ -61,7 +71,13 @@ const OPEN_SHARE = 0.2
 
 /** No node trusts another, so witnesses decide who speaks for a group. All may query, which indexes need. */
 function withOpenNetwork({ world, ...plan }: Plan): Plan {
-  const node = { ...world.node, isClosed: false, limitsCopies: true, isOpenNetwork: true, queriers: ['*'] }
+  const node = {
+    ...world.node,
+    isClosed: false,
+    limitsCopies: true,
+    isOpenNetwork: true,
+    queriers: ['*']
+  }
   return { ...plan, world: { ...world, node } }
 }
 
@@ -96,17 +112,33 @@ function withCrowd(prng: Prng, plan: Plan, spanMs: Millis): Plan {
         ? { op: prng.pick(['get', 'get', 'delete'] as const) }
         : { op: 'put', tag: `${name}.${number}`, ...flaw }
       const lost = prng.chance(0.1) ? { lostMs: prng.below(30) } : {}
-      return { thinkMs, node, key, knowing: false, ...action, retries: prng.pick([0, 6, 6]), ...lost }
+      return {
+        thinkMs,
+        node,
+        key,
+        knowing: false,
+        ...action,
+        retries: prng.pick([0, 6, 6]),
+        ...lost
+      }
     })
     return { name, steps, ...(prng.chance(0.7) && { markEvery: 1 }) }
   })
-  return { ...plan, keys: [...plan.keys, { key, program: CLASS }], clients: [...plan.clients, ...crowd] }
+  return {
+    ...plan,
+    keys: [...plan.keys, { key, program: CLASS }],
+    clients: [...plan.clients, ...crowd]
+  }
 }
 
 /** Uses three groups, so that rivals for a name are in different ones. */
 function withSignups({ world, keys, ...plan }: Plan): Plan {
   const node = { ...world.node, orderedGroups: 3 }
-  return { ...plan, world: { ...world, node }, keys: [...keys, { key: SIGNUPS_KEY, program: CLASS }] }
+  return {
+    ...plan,
+    world: { ...world, node },
+    keys: [...keys, { key: SIGNUPS_KEY, program: CLASS }]
+  }
 }
 
 const BANK = { destinations: { [DESTINATION]: ['*'] }, webhookTimeoutMs: 1_000 }
@@ -137,7 +169,11 @@ function drawOrderedWorld(prng: Prng, nodes: number, n: number, calm: boolean): 
   }
   // Round trips have to stay well below the election timeout.
   const latency = { ...world.links.latency, spreadMs: Math.min(world.links.latency.spreadMs, 30) }
-  return { ...world, node, links: { ...world.links, latency, farthest: Math.min(world.links.farthest, 3) } }
+  return {
+    ...world,
+    node,
+    links: { ...world.links, latency, farthest: Math.min(world.links.farthest, 3) }
+  }
 }
 
 function drawKeys(prng: Prng): KeyPlan[] {
@@ -167,7 +203,9 @@ function drawClients(
         node: home ?? prng.pick(nodes),
         key,
         knowing: false,
-        ...(program === undefined ? drawPlainStep(prng, tag, hasLargeValues) : drawListStep(prng, tag)),
+        ...(program === undefined
+          ? drawPlainStep(prng, tag, hasLargeValues)
+          : drawListStep(prng, tag)),
         ...(isUser ? { proof: prng.chance(0.9) ? 'signed' : 'forged' } : {}),
         retries: prng.pick([0, 2, 6, 6]),
         ...(prng.chance(0.2) ? { lostMs: prng.below(prng.pick([30, 300, 1_500])) } : {})
@@ -181,7 +219,8 @@ function drawClients(
 type Action = Pick<ClientStep, 'op'> & Partial<ClientStep>
 
 function drawPlainStep(prng: Prng, tag: string, hasLargeValues: boolean): Action {
-  if (prng.chance(0.4)) return { op: 'get', ...(prng.chance(0.2) ? { listed: 1 + prng.below(4) } : {}) }
+  if (prng.chance(0.4))
+    return { op: 'get', ...(prng.chance(0.2) ? { listed: 1 + prng.below(4) } : {}) }
   const condition = prng.pick([{}, {}, { knowing: true }, { matching: true }])
   if (prng.chance(0.2)) return { op: 'delete', ...condition }
   return {

@@ -78,7 +78,10 @@ export class Eavesdropper {
     for (const message of packet.messages) {
       if (message.type === 'ask' && message.origin !== from) this.ways.add('relay')
       if (message.type === 'raft')
-        this.#raft(this.#historyOf(`${packet.groupSet?.id} ${message.group} ${message.epoch}`), message)
+        this.#raft(
+          this.#historyOf(`${packet.groupSet?.id} ${message.group} ${message.epoch}`),
+          message
+        )
     }
   }
 
@@ -88,7 +91,8 @@ export class Eavesdropper {
     if (rpc.type === 'campaign') this.ways.add('handover')
     if (rpc.type === 'unquiesce') this.ways.add('unquiesce')
     if (rpc.type === 'append' && rpc.pace === 'quiescent') this.ways.add('quiesce')
-    if (rpc.type === 'vote' || (rpc.type === 'voted' && rpc.isGranted)) this.#vote(history, message, rpc)
+    if (rpc.type === 'vote' || (rpc.type === 'voted' && rpc.isGranted))
+      this.#vote(history, message, rpc)
     for (const { members } of rpc.type === 'append' ? rpc.entries : [])
       if (members?.outgoing !== undefined) {
         const [before, after] = [members.outgoing.map(nodeOf), members.voters.map(nodeOf)]
@@ -106,11 +110,20 @@ export class Eavesdropper {
     if (rpc.type === 'snapshot') this.ways.add('snapshot')
     const is = rpc.type === 'snapshot' ? 'snapshot' : this.#append(history, leaderTerm, rpc)
     const { voters, newcomers } = history
-    this.#notice({ is: known === undefined ? 'election' : is, sender: nodeOf(from), voters, newcomers })
+    this.#notice({
+      is: known === undefined ? 'election' : is,
+      sender: nodeOf(from),
+      voters,
+      newcomers
+    })
   }
 
   /** A member asks for a vote, and so votes for itself, or grants one. */
-  #vote(history: GroupHistory, { from, to, group }: RaftEnvelope, { type, term, ballot }: Vote): void {
+  #vote(
+    history: GroupHistory,
+    { from, to, group }: RaftEnvelope,
+    { type, term, ballot }: Vote
+  ): void {
     const { votes, voters, newcomers } = history
     const [earlier, candidate] = [votes.get(`${from} ${term}`), type === 'vote' ? from : to]
     const where = `in term ${term} of group ${group}`
@@ -144,7 +157,8 @@ export class Eavesdropper {
         `the leader of term ${term} committed entry ${commit} of term ${previous.term} by itself`
       )
     // Term 0 stands for an entry that the leader has dropped.
-    if (previous.term > 0) this.#checkCompleteness(history, leaderTerm, term, previous.index, previous.term)
+    if (previous.term > 0)
+      this.#checkCompleteness(history, leaderTerm, term, previous.index, previous.term)
     for (const [at, { members, term: entryTerm }] of entries.entries()) {
       const index = previous.index + 1 + at
       this.#checkCompleteness(history, leaderTerm, term, index, entryTerm)

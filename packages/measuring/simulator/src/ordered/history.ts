@@ -34,7 +34,9 @@ export function checkHistory(
       answers: checkFailures(all, plan)
     }
     return Object.entries(found).flatMap(([check, message]) =>
-      message === undefined ? [] : [{ check, message: `${bareKey(key.key).slice(-20)}: ${message}` }]
+      message === undefined
+        ? []
+        : [{ check, message: `${bareKey(key.key).slice(-20)}: ${message}` }]
     )
   })
 }
@@ -61,7 +63,8 @@ function operationsOf(calls: readonly Call[], { program }: KeyPlan, slackMs: Mil
     const result = isDecided(call) ? resultOf(response as ClientResponse, shown) : 'unknown'
     const name = `${id} (${step.op} ${step.tag ?? ''} from ${start.toFixed(1)} to ${end.toFixed(1)}: ${result})`
     const common = { name, start, end, isOptional: !isDecided(call) && !seen.has(step.tag ?? '') }
-    const read: Operation['apply'] = (state) => (state?.items.join() === shown?.join() ? state : IMPOSSIBLE)
+    const read: Operation['apply'] = (state) =>
+      state?.items.join() === shown?.join() ? state : IMPOSSIBLE
     if (call.isVoid || step.flaw !== undefined) return []
     if (step.op === 'get' && step.tag === undefined)
       return isDecided(call) ? [{ ...common, apply: read }] : []
@@ -120,7 +123,10 @@ function write(
 export function areMostClocksRight(plan: Plan): boolean {
   const { faults, founders, world } = plan
   const wrong = new Set(faults.flatMap((step) => (step.do === 'clock' ? [step.node] : [])))
-  return wrong.size === 0 || 2 * wrong.size < Math.min(founders - leaversOf(plan).length, world.node.quorum.n)
+  return (
+    wrong.size === 0 ||
+    2 * wrong.size < Math.min(founders - leaversOf(plan).length, world.node.quorum.n)
+  )
 }
 
 /** By how much the times of two leaders may differ. */
@@ -157,14 +163,17 @@ function checkRevisions(calls: readonly Call[]): string | undefined {
   })
   for (const later of answered) {
     const isWrite =
-      later.step.op === 'put' || (later.step.tag !== undefined && itemsOf(later.response) !== undefined)
+      later.step.op === 'put' ||
+      (later.step.tag !== undefined && itemsOf(later.response) !== undefined)
     // A read may repeat the revision of a call that ended before it. A write has to exceed it.
     const earlier = answered.find(
       ({ end, revision }) => end < later.start && revision + Number(isWrite) > later.revision
     )
     const twin =
       later.step.op === 'put' &&
-      answered.find((one) => one !== later && one.step.op === 'put' && one.revision === later.revision)
+      answered.find(
+        (one) => one !== later && one.step.op === 'put' && one.revision === later.revision
+      )
     if (twin) return `${later.id} and ${twin.id} have both written revision ${later.revision}`
     if (earlier !== undefined)
       return `${later.id} has revision ${later.revision}, although ${earlier.id} had ended with ${earlier.revision}`
@@ -201,7 +210,9 @@ export function decisionsOf({ step, answers }: Call): ClientResponse[] {
 function checkRepeats(calls: readonly Call[]): string | undefined {
   const text = (response: ClientResponse): string =>
     encodeMessage({ type: 'response', id: 0, response }).join()
-  const call = calls.find((one) => one.answers.length > 1 && new Set(decisionsOf(one).map(text)).size > 1)
+  const call = calls.find(
+    (one) => one.answers.length > 1 && new Set(decisionsOf(one).map(text)).size > 1
+  )
   return call && `the attempts at ${call.id} got different answers`
 }
 
@@ -223,7 +234,8 @@ function checkFailures(calls: readonly Call[], { faults, world }: Plan): string 
       const isDisk =
         code === 'STORAGE_FAILED' &&
         (world.disk.storeFails > 0 || ['damage', 'full-disk', 'broken-disk'].some(has))
-      if (!OUTAGES.includes(code) && !isProof && !isDisk) return `${id} failed with ${code}: ${message}`
+      if (!OUTAGES.includes(code) && !isProof && !isDisk)
+        return `${id} failed with ${code}: ${message}`
     }
   return undefined
 }

@@ -4,7 +4,13 @@
 // - A page of a query has each change that was answered before the query began, and none that is never committed.
 // - When the faults have healed, both indexes equal a scan of the instances, also after a recovery.
 
-import { type IndexDefinition, type IndexItem, indexId, itemOfEntry, spanOfRange } from '@halley/class-model'
+import {
+  type IndexDefinition,
+  type IndexItem,
+  indexId,
+  itemOfEntry,
+  spanOfRange
+} from '@halley/class-model'
 import { encodeValue, type Millis, type NodeId, orderedKey } from '@halley/model'
 import type { Violation } from '../check/story.ts'
 import type { Plan } from '../plan/plan.ts'
@@ -71,7 +77,12 @@ export class League extends Workload {
     if (!LASTING.includes(player) && prng.chance(0.3)) this.send(node, { op: 'delete', key })
     for (let calls = prng.pick([1, 1, 4]); calls > 0; calls--) {
       const item = `${prng.below(1_000)}.${left}.${calls}`
-      const request = { op: 'call', key, payload: encodeValue([item, 'ranked']), instance: TERMS } as const
+      const request = {
+        op: 'call',
+        key,
+        payload: encodeValue([item, 'ranked']),
+        instance: TERMS
+      } as const
       this.send(node, request, ({ ok }) => {
         if (ok) this.#answered.push([player, item])
         if (ok && calls === 1) this.#observe()
@@ -121,8 +132,12 @@ export class League extends Workload {
   #difference(scan: ReadonlyMap<string, readonly string[]>): string | undefined {
     for (const definition of [RANKS, ITEMS]) {
       const [field = ''] = definition.key
-      const page = this.waitFor<IndexItem[] | undefined>((node, done) => this.#query(node, definition, done))
-      const found = page?.filter(({ id }) => scan.has(id)).map(({ id, fields }) => `${fields[field]} ${id}`)
+      const page = this.waitFor<IndexItem[] | undefined>((node, done) =>
+        this.#query(node, definition, done)
+      )
+      const found = page
+        ?.filter(({ id }) => scan.has(id))
+        .map(({ id, fields }) => `${fields[field]} ${id}`)
       const expected = [...scan]
         .flatMap(([id, items]) =>
           [...new Set(items.slice(definition === RANKS ? -1 : 0))].map((item) => `${item} ${id}`)
@@ -135,7 +150,11 @@ export class League extends Workload {
   }
 
   /** `done` gets nothing if the query fails, or if the index is being built. */
-  #query(node: NodeId, definition: IndexDefinition, done: (items: IndexItem[] | undefined) => void): void {
+  #query(
+    node: NodeId,
+    definition: IndexDefinition,
+    done: (items: IndexItem[] | undefined) => void
+  ): void {
     const span = spanOfRange(definition, {})
     const question = { op: 'page', id: indexId('league', definition), span, limit: 1_000 } as const
     const told = (report: Report): void => {
@@ -143,6 +162,10 @@ export class League extends Workload {
       const { ready, all, entries } = report.answer
       done(ready === all ? entries.map((entry) => itemOfEntry(definition, entry)) : undefined)
     }
-    this.world.question(node, { type: 'order.ask', question: { kind: 'index', question } }, { told })
+    this.world.question(
+      node,
+      { type: 'order.ask', question: { kind: 'index', question } },
+      { told }
+    )
   }
 }

@@ -15,12 +15,17 @@ export interface MemberChange {
   readonly after: readonly NodeId[]
 }
 
-export function checkMargins(plan: Plan, changes: readonly MemberChange[], faults: Faults): Violation[] {
+export function checkMargins(
+  plan: Plan,
+  changes: readonly MemberChange[],
+  faults: Faults
+): Violation[] {
   const change = changes.find(({ at, before, after }) => {
     // A recovery ends the members of the earlier epoch one by one.
     if (faults.recoveries.some((recovery) => recovery.at <= at)) return false
     const needed = before.filter(
-      (node) => after.includes(node) || !(faults.harms.includes(node) || mayLeaveInSilence(plan, node))
+      (node) =>
+        after.includes(node) || !(faults.harms.includes(node) || mayLeaveInSilence(plan, node))
     )
     return failuresSurvived(after.length) < failuresSurvived(needed.length)
   })
@@ -44,6 +49,7 @@ export function mayLeaveInSilence({ faults, world }: Plan, node: NodeId): boolea
   const silences = (step: FaultStep): boolean =>
     'node' in step ? hits(step) && 'forMs' in step : step.do !== 'break'
   const { links, disk } = world
-  const isUnsteady = links.loss + links.latency.slowChance + disk.storeFails + disk.storing.slowChance > 0
+  const isUnsteady =
+    links.loss + links.latency.slowChance + disk.storeFails + disk.storing.slowChance > 0
   return faults.some((step) => leaves(step) && hits(step)) && (isUnsteady || faults.some(silences))
 }

@@ -23,7 +23,9 @@ function showGroupMessage(message: GroupMessage): string {
     case 'dismiss':
       return `${message.type} ${showMember(message.member)}`
     case 'find':
-      return message.stray === undefined ? 'find' : `find as stray ${showMember(message.stray.member)}`
+      return message.stray === undefined
+        ? 'find'
+        : `find as stray ${showMember(message.stray.member)}`
     case 'found': {
       if (message.status === undefined) return 'found nothing'
       const { member, term, last, members, leader = 'nobody', leading } = message.status
@@ -33,7 +35,8 @@ function showGroupMessage(message: GroupMessage): string {
     }
     case 'ask': {
       const { query } = message
-      const what = query.kind === 'request' ? `${query.request.op} ${query.caller.attempt?.id}` : query.kind
+      const what =
+        query.kind === 'request' ? `${query.request.op} ${query.caller.attempt?.id}` : query.kind
       return `ask ${message.origin}#${message.id} ${what}`
     }
     case 'answer':

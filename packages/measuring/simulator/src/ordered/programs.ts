@@ -17,7 +17,10 @@ const LIST: Handlers = {
   onPut: ({ state }) => ({ reply: state }),
   onUpdate: ({ state, incoming }) => {
     const items = [...listIn(state.items), ...listIn(incoming.items)]
-    const replies = listIn(state.waiting).map((capability) => ({ capability, data: encodeValue({ items }) }))
+    const replies = listIn(state.waiting).map((capability) => ({
+      capability,
+      data: encodeValue({ items })
+    }))
     return {
       decision: 'keep',
       state: { items },
@@ -46,7 +49,9 @@ const addItem: Handlers[string] = ({ state, payload }) => {
     state: flaw === 'ranked' ? { ...longer, rank: item } : longer,
     reply: longer,
     ...(flaw === 'throws' && { fails: 'HANDLER_THREW' }),
-    ...(flaw === 'refused' && { timers: [{ type: 'set', name: 'tick', every: 1_000, on: 'replica' }] })
+    ...(flaw === 'refused' && {
+      timers: [{ type: 'set', name: 'tick', every: 1_000, on: 'replica' }]
+    })
   }
 }
 
@@ -54,7 +59,9 @@ export const ORDERED_PROGRAMS: Readonly<Record<string, Handlers>> = {
   account: ACCOUNT,
   list: LIST,
   [CLASS]: { onGet: withRows(addItem), onDelete: () => ({}) },
-  'row-list': Object.fromEntries(Object.entries(LIST).map(([name, handler]) => [name, withRows(handler)])),
+  'row-list': Object.fromEntries(
+    Object.entries(LIST).map(([name, handler]) => [name, withRows(handler)])
+  ),
   'ticking-list': {
     ...LIST,
     onPut: ({ state }) => ({
@@ -83,7 +90,10 @@ function withRows(handler: Handlers[string]): Handlers[string] {
     const found = [rows.list({ reverse }, 1_000), rows.count({})]
     const isRight =
       JSON.stringify(found) ===
-      JSON.stringify([{ value: reverse ? expected.toReversed() : expected }, { value: expected.length }])
+      JSON.stringify([
+        { value: reverse ? expected.toReversed() : expected },
+        { value: expected.length }
+      ])
     const state = isRight
       ? event.state
       : withItem(event.state, `the rows ${JSON.stringify(found).slice(0, 400)}`)

@@ -41,7 +41,9 @@ export function runOrdered(plan: Plan, world: World, faults: Faults): [Violation
       new OrderedClient({ name: `r${at}@${agenda.now}`, steps }, plan, world, history).begin()
     }
   })
-  const rolledBack = plan.faults.flatMap((step) => (step.do === 'restore' && step.unnoticed ? step.node : []))
+  const rolledBack = plan.faults.flatMap((step) =>
+    step.do === 'restore' && step.unnoticed ? step.node : []
+  )
   const eavesdropper = new Eavesdropper(notice, rolledBack)
   /** What each watcher saw last. */
   const shown = new Map<string, TraceEvent & { type: 'shown' }>()
@@ -53,7 +55,8 @@ export function runOrdered(plan: Plan, world: World, faults: Faults): [Violation
       eavesdropper.hear(event.node, event.message.body, event.at)
     if (event.type !== 'shown') return
     const { watcher, at, response } = event
-    if (response.ok) history.push(readCall(watcher, event, shown.get(watcher)?.at ?? 0, at, response))
+    if (response.ok)
+      history.push(readCall(watcher, event, shown.get(watcher)?.at ?? 0, at, response))
     shown.set(watcher, event)
   })
   agenda.run(FOUNDING_MS)
@@ -78,15 +81,22 @@ export function runOrdered(plan: Plan, world: World, faults: Faults): [Violation
   trace.add('', { type: 'phase', name: 'healed' })
   faults.end()
   // A message that a fault has delayed still blocks its link. And a leader needs a moment to notice that a member has lost its disk.
-  agenda.run(Math.max(world.links.drainedAt, agenda.now + (faults.harms.length > 0 ? NOTICING_MS : 0)))
+  agenda.run(
+    Math.max(world.links.drainedAt, agenda.now + (faults.harms.length > 0 ? NOTICING_MS : 0))
+  )
   agenda.run(Number.POSITIVE_INFINITY, areDone)
   const aftermath = new Aftermath(plan, world, faults, history, eavesdropper.changes)
   // The callback names a watcher that has not seen the last write. The last requests are those of aftermath.ts, whose clients' names begin with `z`.
   const unwell = aftermath.run(() => {
     const at = plan.watchers.findIndex(({ node, key }, number) => {
-      const last = history.findLast(({ id, step }) => id.startsWith('z') && step.key === key)?.response
+      const last = history.findLast(
+        ({ id, step }) => id.startsWith('z') && step.key === key
+      )?.response
       const mustHaveSeenIt = isOrdered(key) && last?.ok && world.hosts.get(node)?.isUp
-      return mustHaveSeenIt && (revisionOf(shown.get(`w${number}`)?.response) ?? 0) < (revisionOf(last) ?? 0)
+      return (
+        mustHaveSeenIt &&
+        (revisionOf(shown.get(`w${number}`)?.response) ?? 0) < (revisionOf(last) ?? 0)
+      )
     })
     return at < 0 ? undefined : `w${at} has not seen the last write`
   })
@@ -96,7 +106,8 @@ export function runOrdered(plan: Plan, world: World, faults: Faults): [Violation
 
   const recoveriesOf = (key: string): Recovery[] =>
     faults.recoveries.filter(
-      ({ groups }) => groups === 'all' || groups.includes(groupOf(key, plan.world.node.orderedGroups))
+      ({ groups }) =>
+        groups === 'all' || groups.includes(groupOf(key, plan.world.node.orderedGroups))
     )
   const violations = [
     ...checkHistory(plan, history, (key) => recoveriesOf(key)[0]?.at ?? Number.POSITIVE_INFINITY),
@@ -134,12 +145,16 @@ function checkFencing(
     const recoveries = recoveriesOf(key)
     const [first] = recoveries
     // Groups that were created again write under a new name, so no old context matches.
-    if (!isOrdered(key) || first === undefined || recoveries.some(({ groups }) => groups === 'all')) return []
+    if (!isOrdered(key) || first === undefined || recoveries.some(({ groups }) => groups === 'all'))
+      return []
     const calls = history.filter(({ step }) => step.key === key)
     const last =
-      revisionOf(calls.find(({ step, start }) => step.tag === 'last' && start > first.at)?.response) ??
-      Number.POSITIVE_INFINITY
-    const earlier = calls.find(({ end, response }) => end < first.at && (revisionOf(response) ?? 0) >= last)
+      revisionOf(
+        calls.find(({ step, start }) => step.tag === 'last' && start > first.at)?.response
+      ) ?? Number.POSITIVE_INFINITY
+    const earlier = calls.find(
+      ({ end, response }) => end < first.at && (revisionOf(response) ?? 0) >= last
+    )
     const message = `revision ${last} follows a recovery, but ${earlier?.id} had seen ${revisionOf(earlier?.response)}`
     return earlier === undefined ? [] : [{ check: 'fencing', message }]
   })
@@ -149,18 +164,26 @@ function checkFencing(
 const FORMED_MS: Millis = FOUNDING_MS + 4_000
 
 /** If one node or one link fails, and nothing else, all other nodes serve every request at its first attempt. */
-function checkAvailable({ faults, founders, world, nodes }: Plan, history: readonly Call[]): Violation[] {
+function checkAvailable(
+  { faults, founders, world, nodes }: Plan,
+  history: readonly Call[]
+): Violation[] {
   const { links, disk, node } = world
   // The check is skipped if messages or stores fail or stall at random, if there are several faults, or if the fault strikes within 3 s of the first
   // request, while the groups may still be forming, or if `copiesSlowly`. With a fault, it also needs groups of three, and at most one node that is not spared.
   const trouble = links.loss + links.latency.slowChance + disk.storeFails + disk.storing.slowChance
   const [fault, ...others] = faults
-  const isFormed = (history[0]?.start ?? 0) + 3_000 < FOUNDING_MS + (fault?.atMs ?? Number.POSITIVE_INFINITY)
+  const isFormed =
+    (history[0]?.start ?? 0) + 3_000 < FOUNDING_MS + (fault?.atMs ?? Number.POSITIVE_INFINITY)
   // A bank is so busy that a member may fall behind a short log. Its snapshot, in tiny pieces, then takes longer than a request waits.
-  const copiesSlowly = node.destinations !== undefined && node.logEntries <= 20 && node.pieceBytes <= 2_000
+  const copiesSlowly =
+    node.destinations !== undefined && node.logEntries <= 20 && node.pieceBytes <= 2_000
   if (trouble > 0 || others.length > 0 || !isFormed || copiesSlowly) return []
   const spared = nodes.filter((id) => fault === undefined || isSpared(id, fault))
-  if (fault !== undefined && (Math.min(founders, node.quorum.n) < 3 || spared.length < nodes.length - 1))
+  if (
+    fault !== undefined &&
+    (Math.min(founders, node.quorum.n) < 3 || spared.length < nodes.length - 1)
+  )
     return []
   const isRefusal = (response: ClientResponse): boolean =>
     !response.ok && response.failure.details?.group !== undefined

@@ -125,7 +125,12 @@ export class Signups extends Workload {
     return items
   }
 
-  #call(node: NodeId, id: string, name: string, answered: (response: ClientResponse) => void): void {
+  #call(
+    node: NodeId,
+    id: string,
+    name: string,
+    answered: (response: ClientResponse) => void
+  ): void {
     const payload = encodeValue([name, 'ranked'])
     this.send(node, { op: 'call', key: keyOf(id), payload, instance: TERMS }, answered)
   }

@@ -60,7 +60,14 @@ export abstract class Workload {
 }
 
 /** The catalog of a cluster whose only class has these indexes. */
-export function catalogOf(className: string, revision: number, all: IndexDefinition[]): IndexCatalog {
+export function catalogOf(
+  className: string,
+  revision: number,
+  all: IndexDefinition[]
+): IndexCatalog {
   const indexes = all.map((definition) => ({ className, definition, declared: new Map() }))
-  return { revision, indexes: new Map(indexes.map((index) => [indexId(className, index.definition), index])) }
+  return {
+    revision,
+    indexes: new Map(indexes.map((index) => [indexId(className, index.definition), index]))
+  }
 }

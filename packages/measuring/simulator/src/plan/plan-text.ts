@@ -44,7 +44,8 @@ export function planText(plan: Plan): string {
   }
   for (const { node, key } of watchers) lines.push(`watcher ${node} ${encodeURIComponent(key)}`)
   lines.push('faults')
-  for (const { atMs, do: what, ...rest } of faults) lines.push(`  @${atMs} ${what}${formatValues(rest)}`)
+  for (const { atMs, do: what, ...rest } of faults)
+    lines.push(`  @${atMs} ${what}${formatValues(rest)}`)
   return `${lines.join('\n')}\n`
 }
 
@@ -77,7 +78,10 @@ export function readPlan(text: string): Plan {
   return {
     ...draft,
     clocks: draft.nodes.map((id) => draft.clocks.get(id) ?? TRUE_CLOCK),
-    world: { ...parts, node: { ...SIMULATED_DEFAULTS, ...(node as Partial<NodeOptions>) } } as WorldOptions
+    world: {
+      ...parts,
+      node: { ...SIMULATED_DEFAULTS, ...(node as Partial<NodeOptions>) }
+    } as WorldOptions
   }
 }
 
@@ -105,13 +109,15 @@ function readLine(line: string, draft: Draft): void {
     draft.founders = draft.nodes.length - Number.parseInt(joining, 10)
   } else if (head === 'behind-nat') {
     const unknown = words.find((node) => !draft.nodes.includes(node))
-    if (unknown !== undefined) throw new Error(`the nodes are ${draft.nodes.join(' ')}, not ${unknown}`)
+    if (unknown !== undefined)
+      throw new Error(`the nodes are ${draft.nodes.join(' ')}, not ${unknown}`)
     draft.behindNat = words
   } else if (head.startsWith('@')) draft.faults.push(readFault(Number(head.slice(1)), words))
   else if (head === 'seed') draft.seed = rest
   else if (head === 'clock') draft.clocks.set(first, JSON.parse(more.join(' ')))
   else if (head === 'key') draft.keys.push(readKey(words))
-  else if (head === 'watcher') draft.watchers.push({ node: first, key: decodeURIComponent(more[0] ?? '') })
+  else if (head === 'watcher')
+    draft.watchers.push({ node: first, key: decodeURIComponent(more[0] ?? '') })
   else if (head === 'client') draft.clients.push({ name: first, steps: [], ...parseValues(more) })
   else if (PARTS.includes(head)) draft.world[head] = JSON.parse(rest)
   else if (head !== 'faults') throw new Error(`"${head}" begins no line of a plan`)
@@ -135,7 +141,8 @@ function readStep(thinkMs: number, [node = '', op = '', key = '', ...words]: str
 function readFault(atMs: number, [what = '', ...words]: string[]): FaultStep {
   const values = parseValues(words)
   if (what === 'cut' || what === 'partition')
-    for (const side of ['from', 'to']) if (side in values) values[side] = String(values[side]).split(',')
+    for (const side of ['from', 'to'])
+      if (side in values) values[side] = String(values[side]).split(',')
   // The names and values are those of a FaultStep, as `planText` writes them.
   return { atMs, do: what, ...values } as unknown as FaultStep
 }
@@ -155,7 +162,9 @@ const PARTS = Object.keys({
 function changedOptions(node: NodeOptions): Partial<NodeOptions> {
   const defaults: Readonly<Record<string, unknown>> = { ...SIMULATED_DEFAULTS }
   return Object.fromEntries(
-    Object.entries(node).filter(([name, value]) => JSON.stringify(value) !== JSON.stringify(defaults[name]))
+    Object.entries(node).filter(
+      ([name, value]) => JSON.stringify(value) !== JSON.stringify(defaults[name])
+    )
   )
 }
 

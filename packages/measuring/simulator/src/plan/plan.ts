@@ -137,7 +137,11 @@ export type FaultStep =
   /** A connection breaks, and is set up again. Messages in flight are lost. */
   | (At & { readonly do: 'break'; readonly from: NodeId; readonly to: NodeId })
   /** No message passes from the nodes `from` to the nodes `to`. */
-  | (Lasting & { readonly do: 'cut'; readonly from: readonly NodeId[]; readonly to: readonly NodeId[] })
+  | (Lasting & {
+      readonly do: 'cut'
+      readonly from: readonly NodeId[]
+      readonly to: readonly NodeId[]
+    })
   /** No message passes between the nodes `from` and all others. */
   | (Lasting & { readonly do: 'partition'; readonly from: readonly NodeId[] })
   /** The links between two nodes are cut for `downMs` and work for `upMs`, alternately. */
@@ -180,7 +184,16 @@ export type FaultStep =
 export interface Aim extends Lasting {
   readonly do: 'aim'
   readonly on: 'heartbeat' | 'entry' | 'election' | 'change' | 'snapshot' | 'vote'
-  readonly blow: 'crash' | 'stall' | 'isolate' | 'mute' | 'split' | 'wipe' | 'restore' | 'tie' | 'crash-alone'
+  readonly blow:
+    | 'crash'
+    | 'stall'
+    | 'isolate'
+    | 'mute'
+    | 'split'
+    | 'wipe'
+    | 'restore'
+    | 'tie'
+    | 'crash-alone'
   readonly afterMs: Millis
   readonly times: number
 }

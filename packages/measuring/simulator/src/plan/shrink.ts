@@ -45,7 +45,11 @@ export function shrink(plan: Plan, isBad: StillFails, mayRun: () => boolean): Pl
 /** Tries to remove items, in ever smaller pieces. */
 function fewer<T>(items: readonly T[], attempt: (fewer: readonly T[]) => boolean): void {
   let kept = items
-  for (let size = Math.ceil(kept.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
+  for (
+    let size = Math.ceil(kept.length / 2);
+    size >= 1;
+    size = size === 1 ? 0 : Math.ceil(size / 2)
+  ) {
     for (let at = 0; at < kept.length;) {
       const without = [...kept.slice(0, at), ...kept.slice(at + size)]
       if (attempt(without)) kept = without
@@ -60,10 +64,16 @@ const CALMER: readonly ((world: WorldOptions) => WorldOptions)[] = [
   (world) => ({ ...world, links: { ...world.links, duplication: 0 } }),
   (world) => ({ ...world, links: { ...world.links, ordered: true } }),
   (world) => ({ ...world, links: { ...world.links, farthest: 1 } }),
-  (world) => ({ ...world, links: { ...world.links, latency: { ...world.links.latency, slowChance: 0 } } }),
+  (world) => ({
+    ...world,
+    links: { ...world.links, latency: { ...world.links.latency, slowChance: 0 } }
+  }),
   (world) => ({ ...world, disk: { ...world.disk, storeFails: 0, loadFails: 0 } }),
   (world) => ({ ...world, disk: { ...world.disk, commits: 'alone' } }),
-  (world) => ({ ...world, disk: { ...world.disk, storing: { ...world.disk.storing, slowChance: 0 } } }),
+  (world) => ({
+    ...world,
+    disk: { ...world.disk, storing: { ...world.disk.storing, slowChance: 0 } }
+  }),
   (world) => ({ ...world, presence: { ...world.presence, told: 1 } }),
   (world) => ({ ...world, bytes: false })
 ]

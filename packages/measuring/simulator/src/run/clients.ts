@@ -69,7 +69,9 @@ export abstract class PlannedClient {
     if (proof === undefined) return {}
     const user = this.own.name
     const at = this.timeAt(node)
-    return { proof: sign(request, { user, signer: proof === 'forged' ? 'forger' : user, id, at, ttlMs }) }
+    return {
+      proof: sign(request, { user, signer: proof === 'forged' ? 'forger' : user, id, at, ttlMs })
+    }
   }
 
   /** The node's wall clock. If the node has not joined yet, a retry takes the request to another one. */
@@ -100,13 +102,19 @@ export class Client extends PlannedClient {
   protected take(step: ClientStep, id: string): void {
     const request = this.#request(step)
     this.#send(step, id, request, (response) => {
-      const second = response?.ok === false ? this.#secondRequest(step, request, response.failure) : undefined
+      const second =
+        response?.ok === false ? this.#secondRequest(step, request, response.failure) : undefined
       if (second === undefined) this.begin()
       else this.#send(second.step, `${id}b`, second.request, () => this.begin())
     })
   }
 
-  #send({ ttlMs, ...rest }: ClientStep, id: string, request: ClientRequest, then: Call['done']): void {
+  #send(
+    { ttlMs, ...rest }: ClientStep,
+    id: string,
+    request: ClientRequest,
+    then: Call['done']
+  ): void {
     const client = this.own.name
     const step = 'expiresAt' in request ? { ...rest, ...defined({ ttlMs }) } : rest
     const done = (response?: ClientResponse): void => {
@@ -117,7 +125,10 @@ export class Client extends PlannedClient {
     if (step.retries !== undefined)
       return callWithRetries(this.world, { client, id, step, request, signed, done })
     const requestOptions = { caller: { id: step.node, ...signed } }
-    if (!this.world.ask(step.node, client, request, { answered: done, broken: done }, requestOptions)) done()
+    if (
+      !this.world.ask(step.node, client, request, { answered: done, broken: done }, requestOptions)
+    )
+      done()
   }
 
   #note(key: Key, response: ClientResponse & { ok: true }): void {
@@ -129,14 +140,28 @@ export class Client extends PlannedClient {
 
   #request(step: ClientStep): ClientRequest {
     const { op, key, knowing, tag } = step
-    if (op === 'get') return tag === undefined ? { op, key } : { op, key, payload: encodeValue(tag) }
-    if (step.dry) return { op: 'put', key, over: 'rehearse', conditions: {}, code: sourceOf(REHEARSED) }
+    if (op === 'get')
+      return tag === undefined ? { op, key } : { op, key, payload: encodeValue(tag) }
+    if (step.dry)
+      return { op: 'put', key, over: 'rehearse', conditions: {}, code: sourceOf(REHEARSED) }
     if (step.deploys !== undefined)
-      return { op: 'put', key, over: 'deploy', update: true, conditions: {}, code: sourceOf(step.deploys) }
+      return {
+        op: 'put',
+        key,
+        over: 'deploy',
+        update: true,
+        conditions: {},
+        code: sourceOf(step.deploys)
+      }
     if (op === 'put') return this.#put(step, this.#firstKindOf(step))
     const context = knowing ? this.#contexts.get(key) : undefined
     // A client that knows the object also knows the password that the test object `veto` requires for a delete (../world/programs.ts).
-    return { op, key, ...defined({ context }), ...(knowing ? { payload: encodeValue(PASSWORD) } : {}) }
+    return {
+      op,
+      key,
+      ...defined({ context }),
+      ...(knowing ? { payload: encodeValue(PASSWORD) } : {})
+    }
   }
 
   #firstKindOf({ key, code, absent }: ClientStep): PutKind {
@@ -158,7 +183,10 @@ export class Client extends PlannedClient {
     }
     if (first.op !== 'put') return undefined
     // The first request may still take effect, so this one has a tag of its own.
-    const put = (kind: PutKind) => ({ step, request: this.#put({ ...step, tag: `${step.tag}b` }, kind) })
+    const put = (kind: PutKind) => ({
+      step,
+      request: this.#put({ ...step, tag: `${step.tag}b` }, kind)
+    })
     if (first.update && code === 'NOT_FOUND') return put('code')
     if (first.update && code === 'READ_QUORUM_UNMET') return put(step.code ? 'code' : 'value')
     const isTaken = first.code !== undefined && code === 'REFUSED' && details?.handler === undefined
@@ -171,7 +199,8 @@ export class Client extends PlannedClient {
   ): PutRequest {
     const { program, quorum } = this.#planOf(key)
     const plain = padding === undefined ? tag : [tag, new Uint8Array(padding)]
-    const state = program === undefined ? plain : COLLECTING.has(program) ? { items: [tag] } : { tag }
+    const state =
+      program === undefined ? plain : COLLECTING.has(program) ? { items: [tag] } : { tag }
     const known = knowing ? this.#contexts.get(key) : undefined
     // Dynamo's put has a context, even if its client knows nothing.
     const context = replaces ? undefined : kind === 'value' ? (known ?? EMPTY_VECTOR) : known

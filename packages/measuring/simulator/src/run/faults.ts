@@ -37,7 +37,8 @@ export class Faults {
 
   /** Call this when the first nodes have just started. */
   begin(): void {
-    for (const step of this.#plan.faults) this.#later(FOUNDING_MS + step.atMs, () => this.strike(step))
+    for (const step of this.#plan.faults)
+      this.#later(FOUNDING_MS + step.atMs, () => this.strike(step))
   }
 
   /** Whether all sleeps of the plan are over. */
@@ -52,7 +53,12 @@ export class Faults {
   end(): void {
     this.#over = true
     const { links, hosts } = this.#world
-    links.options = { ...links.options, latency: steady(links.options.latency), loss: 0, duplication: 0 }
+    links.options = {
+      ...links.options,
+      latency: steady(links.options.latency),
+      loss: 0,
+      duplication: 0
+    }
     for (const host of hosts.values()) {
       links.slow(host.id, 1)
       // A broken disk works again after a restart of its node.
@@ -83,7 +89,10 @@ export class Faults {
       const found = report.type === 'operator.surveyed' ? report.groups : []
       const lost = found.filter(({ state }) => state === 'lost').map(({ group }) => group)
       if (found.length === 0 || lost.length > 0)
-        this.recoveries.push({ at: this.#world.agenda.now, groups: found.length === 0 ? 'all' : lost })
+        this.recoveries.push({
+          at: this.#world.agenda.now,
+          groups: found.length === 0 ? 'all' : lost
+        })
       done()
     }
     this.#world.question(node, { type: 'order.recover' }, { told, broken: done })
@@ -191,10 +200,13 @@ export class Faults {
   /** Runs `destroyDisk`. If that disk was the last one with the record of the groups' creation (`F`), the cluster begins again, empty. */
   #destroy(destroyDisk: () => void): void {
     const isFounded = (): boolean =>
-      [...this.#world.hosts.values()].some(({ gone, disk }) => !gone && disk.order.read('F') !== undefined)
+      [...this.#world.hosts.values()].some(
+        ({ gone, disk }) => !gone && disk.order.read('F') !== undefined
+      )
     const wasFounded = isFounded()
     destroyDisk()
-    if (wasFounded && !isFounded()) this.recoveries.push({ at: this.#world.agenda.now, groups: 'all' })
+    if (wasFounded && !isFounded())
+      this.recoveries.push({ at: this.#world.agenda.now, groups: 'all' })
   }
 
   // A suspended machine is also cut off, because on a real network, connections to it would break.
@@ -221,7 +233,9 @@ export class Faults {
     const clock = this.#plan.clocks[at]
     if (clock === undefined || this.#at(node) !== undefined) return
     const { faults, behindNat } = this.#plan
-    const [oddity] = faults.flatMap((fault) => (fault.do === 'odd' && fault.node === node ? fault.how : []))
+    const [oddity] = faults.flatMap((fault) =>
+      fault.do === 'odd' && fault.node === node ? fault.how : []
+    )
     addParticipant(this.#world, node, [via], clock, { oddity, behindNat: behindNat.includes(node) })
     // An unplugged node does not reach a newcomer either. The cut ends just after it is plugged in again.
     for (const [other, until] of this.#unplugged) {
@@ -232,7 +246,8 @@ export class Faults {
 
   #remove(node: NodeId): void {
     // Only a member that knows the node can remove it.
-    const knows = ({ disk }: Host): boolean => disk.membership?.members.some(({ id }) => id === node) ?? false
+    const knows = ({ disk }: Host): boolean =>
+      disk.membership?.members.some(({ id }) => id === node) ?? false
     const operator = [...this.#world.hosts.values()].find(
       (host) => host.isUp && host.id !== node && knows(host)
     )

@@ -16,13 +16,21 @@ export interface Call {
 }
 
 /** Transient failures that say that the attempt had no effect. The next attempt counts as the first. */
-const NO_EFFECT: ReadonlySet<string> = new Set(['BUSY', 'NO_REPLICA', 'READ_QUORUM_UNMET', 'CLOCK_OFF'])
+const NO_EFFECT: ReadonlySet<string> = new Set([
+  'BUSY',
+  'NO_REPLICA',
+  'READ_QUORUM_UNMET',
+  'CLOCK_OFF'
+])
 const TRANSIENT: ReadonlySet<string> = new Set([...NO_EFFECT, 'TIMEOUT', 'STOPPING'])
 
 /** The pause before the second retry. It doubles with each further one. The first retry leaves at once. */
 const BACKOFF_MS = 100
 
-export function callWithRetries(world: World, { client, id, step, request, signed, done }: Call): void {
+export function callWithRetries(
+  world: World,
+  { client, id, step, request, signed, done }: Call
+): void {
   const { agenda } = world
   const { retries = 0, lostMs, unnoticed, ttlMs } = step
   const nodes = [...world.hosts.keys()]
@@ -34,7 +42,9 @@ export function callWithRetries(world: World, { client, id, step, request, signe
     const next = (response?: ClientResponse): void => {
       if (retry >= retries) return done(response)
       const pauseMs = retry === 0 ? 0 : backoffMs(retry - 1, BACKOFF_MS)
-      agenda.after(pauseMs, () => send(nodes[(nodes.indexOf(node) + 1) % nodes.length] as NodeId, retry + 1))
+      agenda.after(pauseMs, () =>
+        send(nodes[(nodes.indexOf(node) + 1) % nodes.length] as NodeId, retry + 1)
+      )
     }
     const broken = (): void => {
       firstSentAt ??= sentAt
@@ -50,7 +60,9 @@ export function callWithRetries(world: World, { client, id, step, request, signe
     const elapsedMs = firstSentAt === undefined ? 0 : Math.floor(agenda.now - firstSentAt) + 1
     const attempt = { id, scope: client, elapsedMs, ...(ttlMs === undefined ? {} : { ttlMs }) }
     // The checkers tell attempts apart by the identity of their requests.
-    if (!world.ask(node, client, { ...request }, caller, { caller: { id: node, attempt, ...signed } }))
+    if (
+      !world.ask(node, client, { ...request }, caller, { caller: { id: node, attempt, ...signed } })
+    )
       return next()
     if (!isLost) return
     agenda.after(lostMs, () => {

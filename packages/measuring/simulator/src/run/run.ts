@@ -69,7 +69,9 @@ export function runSeed(seed: string, wishes: DrawOptions = {}, build?: Build): 
 export function planOf(seed: string, wishes: DrawOptions): Plan {
   if (seed.startsWith(ODD_SEED)) return drawOddPlan(seed, wishes.fair === true)
   if (seed.startsWith(DISHONEST_SEED)) return drawDishonestPlan(seed, wishes.fair === true)
-  return seed.startsWith(ORDERED_SEED) ? drawOrderedPlan(seed, wishes.fair === true) : drawPlan(seed, wishes)
+  return seed.startsWith(ORDERED_SEED)
+    ? drawOrderedPlan(seed, wishes.fair === true)
+    : drawPlan(seed, wishes)
 }
 
 /** Runs a plan. Equal plans give equal traces. */
@@ -92,8 +94,10 @@ export function runPlan(plan: Plan, build?: Build): RunResult {
   const withBasicChecks = (own: Violation[], ways: RunResult['ways'] = []): RunResult =>
     resultOf([...unbroken(trace), ...progress(trace), ...own], ways)
   if (plan.seed.startsWith(ODD_SEED)) return withBasicChecks(runOdd(plan, world))
-  if (plan.keys.some(({ key }) => isOrdered(key))) return withBasicChecks(...runOrdered(plan, world, faults))
-  if (plan.keys.some(({ key }) => isOwned(key))) return withBasicChecks(runDishonest(plan, world, faults))
+  if (plan.keys.some(({ key }) => isOrdered(key)))
+    return withBasicChecks(...runOrdered(plan, world, faults))
+  if (plan.keys.some(({ key }) => isOwned(key)))
+    return withBasicChecks(runDishonest(plan, world, faults))
   const prng = createPrng(`${plan.seed}/run`)
   const phase = (name: Phase): void => trace.add('', { type: 'phase', name })
   agenda.run(FOUNDING_MS)

@@ -9,7 +9,9 @@ export function withCaches(handle: Handle): Handle {
   /** The state in each heap, by its stamp. */
   const heaps: EncodedValue[] = []
   const stamped = <T extends Outcome>(outcome: T): T =>
-    outcome.ok && 'state' in outcome ? { ...outcome, cacheStamp: heaps.push(outcome.state) - 1 } : outcome
+    outcome.ok && 'state' in outcome
+      ? { ...outcome, cacheStamp: heaps.push(outcome.state) - 1 }
+      : outcome
   return (node, asked, yielded, behind) => {
     if ('chain' in asked || !isOrdered(asked.key) || !EVENTS.has(asked.event))
       return handle(node, asked, yielded, behind)

@@ -34,11 +34,15 @@ export type Diary = {
 /** The quorum of a new diary. Each side of a partition can write it. */
 export const DIARY_QUORUM = { n: 3, r: 1, w: 1 }
 
-const FIRST_NOTES = PARTS.map((part): Note => newNote(part, part, part === 'quorum' ? DIARY_QUORUM.r : UNSET))
+const FIRST_NOTES = PARTS.map(
+  (part): Note => newNote(part, part, part === 'quorum' ? DIARY_QUORUM.r : UNSET)
+)
 
 /** The values that the part may have. There are several only after concurrent changes. */
 export function latestValues({ notes }: Diary, part: Part): number[] {
-  const values = notes.filter((note) => note.part === part && isInForce(note)).map(({ value }) => value)
+  const values = notes
+    .filter((note) => note.part === part && isInForce(note))
+    .map(({ value }) => value)
   // Setting a timer beats clearing it.
   return values.length === 0 ? [UNSET] : values
 }
@@ -103,7 +107,9 @@ function drawValue(prng: Prng, part: Part, now: Millis): number {
 }
 
 function withNote(diary: Diary, part: Part, value: number, seed: string): Diary {
-  const earlier = diary.notes.map((note) => (note.part === part ? { ...note, isReplaced: true } : note))
+  const earlier = diary.notes.map((note) =>
+    note.part === part ? { ...note, isReplaced: true } : note
+  )
   return { ...diary, notes: [...earlier, newNote(idOf(seed), part, value)] }
 }
 
@@ -128,7 +134,11 @@ function united(diaries: readonly Diary[]): Diary {
   const notes = [...byId.values()].map((copies): Note => {
     const note = copies[0] as Note
     if (note.part === 'lifetime') return { ...note, isReplaced: note.value !== longest }
-    return { ...note, isReplaced: copies.some((one) => one.isReplaced), hasRun: hasRunForAll(note, diaries) }
+    return {
+      ...note,
+      isReplaced: copies.some((one) => one.isReplaced),
+      hasRun: hasRunForAll(note, diaries)
+    }
   })
   return {
     items: [...new Set(diaries.flatMap(({ items }) => items))].sort(),
@@ -143,7 +153,9 @@ function lifetimeOf(diary: Diary): number {
 
 /** Whether a side has run the timer, and knows each request of the sides where it has yet to run. */
 function hasRunForAll({ id }: Note, diaries: readonly Diary[]): boolean {
-  const waiting = diaries.filter(({ notes }) => notes.some((note) => note.id === id && isInForce(note)))
+  const waiting = diaries.filter(({ notes }) =>
+    notes.some((note) => note.id === id && isInForce(note))
+  )
   return sidesThatRan(id, diaries).some((side) => waiting.every((other) => knowsAllOf(side, other)))
 }
 

@@ -60,8 +60,11 @@ export class KeyIndex {
     for (const region of regions) {
       const start = { high: regionStart(region), low: 0 }
       const isBefore = ({ position }: IndexEntry) =>
-        compareBits64(position, start) < 0 || (behind !== undefined && compareBits64(position, behind) <= 0)
-      const first = partitionPoint(entries, (entry) => (entry.n === n ? isBefore(entry) : entry.n < n))
+        compareBits64(position, start) < 0 ||
+        (behind !== undefined && compareBits64(position, behind) <= 0)
+      const first = partitionPoint(entries, (entry) =>
+        entry.n === n ? isBefore(entry) : entry.n < n
+      )
       for (let at = first; at < entries.length; at++) {
         const entry = entries[at] as IndexEntry
         if (entry.n !== n || !inRegion(region, entry.position)) break

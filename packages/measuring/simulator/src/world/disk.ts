@@ -153,7 +153,11 @@ export class Disk {
     let lost = this.#waiting.length
     for (const [stores, cancel] of this.#syncs) {
       cancel()
-      const kept = this.isBroken ? 0 : this.#prng.chance(0.3) ? stores.length : this.#torn(stores.length)
+      const kept = this.isBroken
+        ? 0
+        : this.#prng.chance(0.3)
+          ? stores.length
+          : this.#torn(stores.length)
       for (const pending of stores.slice(0, kept)) this.#apply(pending)
       lost += stores.length - kept
     }
@@ -182,13 +186,27 @@ export class Disk {
     // A real node gives up its memberships of Raft groups when it notices that its files are a backup, a copy, or were overwritten.
     if (isNoticed) order.apply(withoutMembers(order))
     const isReplaced = isNoticed || this.isReplaced
-    const [copies, debts, damaged] = [new Map(from.#copies), new Map(from.#debts), new Set(from.#damaged)]
+    const [copies, debts, damaged] = [
+      new Map(from.#copies),
+      new Map(from.#debts),
+      new Set(from.#damaged)
+    ]
     const hints = new Map([...from.#hints].map(([home, keys]) => [home, new Set(keys)]))
     const aside = new Map(from.aside)
     return () => {
       const keys = new Set([...this.#copies.keys(), ...copies.keys()])
       const changed = [...keys].filter((key) => copies.get(key) !== this.#copies.get(key))
-      Object.assign(this, { index, timers, order, uptime, membership, versions, epoch, isReplaced, aside })
+      Object.assign(this, {
+        index,
+        timers,
+        order,
+        uptime,
+        membership,
+        versions,
+        epoch,
+        isReplaced,
+        aside
+      })
       this.#copies = copies
       this.#debts = debts
       this.#damaged = damaged
@@ -198,7 +216,14 @@ export class Disk {
         this.#trace.add(this.#node, { type: 'damaged', key })
         const { record, local } = this.copy(key)
         const former = copies.has(key) ? { record, local } : { forgotten: true as const }
-        this.#trace.add(this.#node, { type: 'stored', key, ...former, hints: [], unhints: [], askedAt })
+        this.#trace.add(this.#node, {
+          type: 'stored',
+          key,
+          ...former,
+          hints: [],
+          unhints: [],
+          askedAt
+        })
         if (damaged.has(key)) this.#trace.add(this.#node, { type: 'damaged', key })
       }
     }
@@ -206,7 +231,9 @@ export class Disk {
 
   /** Empties the disk, while the node is down. */
   wipe(): void {
-    this.backUp({ from: new Disk(this.#node, this.#options, this.#agenda, this.#trace, this.#prng) })()
+    this.backUp({
+      from: new Disk(this.#node, this.#options, this.#agenda, this.#trace, this.#prng)
+    })()
   }
 
   /** Ends all faults of the disk. Damaged copies stay damaged. */
@@ -280,7 +307,9 @@ export class Disk {
       for (const { done } of stores) done(durable)
       if (this.#waiting.length > 0 && this.#syncs.size === 0) this.#sync(this.#waiting.splice(0))
     }
-    const cancel = this.#agenda.after(draw(storing, this.#prng) + this.addMs, () => this.hang.pass(complete))
+    const cancel = this.#agenda.after(draw(storing, this.#prng) + this.addMs, () =>
+      this.hang.pass(complete)
+    )
     this.#syncs.set(stores, cancel)
   }
 
@@ -309,7 +338,10 @@ export class Disk {
         ...(mark === undefined ? {} : { mark: { n: mark.n, epoch: mark.epoch } })
       })
     for (const { code } of record?.siblings ?? [])
-      if (code !== undefined && code.source.length >= (this.#options.sharedCode ?? Number.POSITIVE_INFINITY))
+      if (
+        code !== undefined &&
+        code.source.length >= (this.#options.sharedCode ?? Number.POSITIVE_INFINITY)
+      )
         this.#uses.set(code.hash, (this.#uses.get(code.hash) ?? new Set<Key>()).add(key))
     if (record !== undefined || forgotten === true) this.#damaged.delete(key)
     if (store.unindex !== undefined) this.index.remove(key, store.unindex)
@@ -318,7 +350,8 @@ export class Disk {
     if (store.schedule !== undefined) this.timers.put({ due: store.schedule, key })
     // Stores may become durable in another order than they arrived in.
     this.epoch = Math.max(this.epoch, store.epoch ?? 0)
-    for (const home of hints) this.#hints.set(home, (this.#hints.get(home) ?? new Set<Key>()).add(key))
+    for (const home of hints)
+      this.#hints.set(home, (this.#hints.get(home) ?? new Set<Key>()).add(key))
     for (const home of unhints) {
       const keys = this.#hints.get(home)
       keys?.delete(key)

@@ -46,7 +46,9 @@ export interface NodeLike {
   readonly groups?: number | undefined
   readonly membership?: Node['membership']
   readonly counts?: Readonly<Record<string, number>>
-  readonly standing?: Pick<NonNullable<Node['standing']>, 'isEstablished' | 'isLate' | 'role'> | undefined
+  readonly standing?:
+    | Pick<NonNullable<Node['standing']>, 'isEstablished' | 'isLate' | 'role'>
+    | undefined
   readonly waysTaken?: ReadonlySet<Way>
   readonly peers?: {
     readonly coordinates: { readonly own: Coordinate | undefined }
@@ -174,12 +176,16 @@ export class Host {
 
   get topicTime(): Millis {
     const { agenda, clock } = this.#init
-    return this.reading + (this.node?.topicClockAhead?.(clock.steady(agenda.now), this.reading) ?? 0)
+    return (
+      this.reading + (this.node?.topicClockAhead?.(clock.steady(agenda.now), this.reading) ?? 0)
+    )
   }
 
   get majorityTime(): Millis {
     const { agenda, clock } = this.#init
-    return this.node?.peers?.clocks.majorityTime(clock.steady(agenda.now), this.reading) ?? this.reading
+    return (
+      this.node?.peers?.clocks.majorityTime(clock.steady(agenda.now), this.reading) ?? this.reading
+    )
   }
 
   /** Starts the node with what the disk holds. */
@@ -350,7 +356,8 @@ export class Host {
   #resume(): void {
     if (!this.isUp || this.isStalled) return
     this.#inbox.add({ type: 'time.resumed' })
-    for (let input = this.#inbox.take(); input !== undefined; input = this.#inbox.take()) this.#step(input)
+    for (let input = this.#inbox.take(); input !== undefined; input = this.#inbox.take())
+      this.#step(input)
     this.#whenFree(() => this.#wake())
   }
 
@@ -363,7 +370,10 @@ export class Host {
     try {
       effects = this.node.step(input, clock.steady(agenda.now), clock.wall(agenda.now))
     } catch (error) {
-      trace.add(id, { type: 'threw', error: `${input.type}: ${(error as Error).stack ?? String(error)}` })
+      trace.add(id, {
+        type: 'threw',
+        error: `${input.type}: ${(error as Error).stack ?? String(error)}`
+      })
       this.crash()
       return
     }
@@ -407,7 +417,12 @@ export class Host {
     if (deadline.at > now) return this.#arrangeWaking()
     this.#step({ type: 'time.reached' })
     const next = this.#deadline?.at
-    trace.add(id, { type: 'ticked', now, deadline: deadline.at, ...(next === undefined ? {} : { next }) })
+    trace.add(id, {
+      type: 'ticked',
+      now,
+      deadline: deadline.at,
+      ...(next === undefined ? {} : { next })
+    })
     // A faulty node may name the same deadline again. Virtual time would then never advance, so the node is stalled.
     if (next !== undefined && next <= now) this.stall(1_000)
   }

@@ -15,7 +15,11 @@ export class SimulatedOrderDisk implements OrderDisk {
 
   *scan(span: Span): Iterable<readonly [string, Uint8Array]> {
     const rest = { ...span }
-    for (let keys = this.#values.keys(rest, CHUNK); keys.length > 0; keys = this.#values.keys(rest, CHUNK))
+    for (
+      let keys = this.#values.keys(rest, CHUNK);
+      keys.length > 0;
+      keys = this.#values.keys(rest, CHUNK)
+    )
       for (const key of keys) {
         rest[span.reverse ? 'before' : 'after'] = key
         yield [key, this.#values.get(key) as Uint8Array]

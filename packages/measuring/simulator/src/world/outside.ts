@@ -26,7 +26,10 @@ export interface Outside {
   ): void
   findClass(node: NodeId, key: Key, done: (result: ClassResult) => void, query?: QueryLetter): void
   /** Runs the validator of an owned key. Default: a stand-in (users.ts). */
-  validate?(question: Extract<Effect, { type: 'owned.validate' }>, done: (answer: Input) => void): void
+  validate?(
+    question: Extract<Effect, { type: 'owned.validate' }>,
+    done: (answer: Input) => void
+  ): void
   /** The indexes of all classes, as a node knows them. */
   indexes?(node: NodeId): IndexCatalog | undefined
 }

@@ -21,7 +21,9 @@ import { diaryHandlers } from './diary.ts'
 /** What a node hands to the sandbox, and what it gets back. */
 export type Invocation = Extract<Effect, { type: 'sandbox.invoke' }>['invocation']
 export type Resumption = Extract<Effect, { type: 'sandbox.resume' }>['resumption']
-export type LaterInvocation = NonNullable<Extract<Effect, { type: 'sandbox.invoke' }>['behind']>[number]
+export type LaterInvocation = NonNullable<
+  Extract<Effect, { type: 'sandbox.invoke' }>['behind']
+>[number]
 export type LaterOutcome = Extract<Effect, { type: 'sandbox.taken' }>['outcome']
 export type Outcome = Extract<Input, { type: 'sandbox.finished' }>['outcome']
 
@@ -113,9 +115,13 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
       state: recordRun(union([state, incoming]), texts(incoming.items)[0])
     }),
     onGet: ({ state, payload }) =>
-      payload === undefined ? { reply: state } : { state: recordRun(state, String(payload)), reply: state },
+      payload === undefined
+        ? { reply: state }
+        : { state: recordRun(state, String(payload)), reply: state },
     onMerge: ({ siblings }) => {
-      const runs = siblings.flatMap((state) => Object.entries(runsIn(state))).sort(([, a], [, b]) => a - b)
+      const runs = siblings
+        .flatMap((state) => Object.entries(runsIn(state)))
+        .sort(([, a], [, b]) => a - b)
       return { state: { ...union(siblings), runs: Object.fromEntries(runs), last: null } }
     }
   },
@@ -124,7 +130,10 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   /** Refuses to be changed. */
   stubborn: { onUpdate: () => ({ decision: 'refuse' }) },
   /** Refuses to be deleted, unless the request carries the password. */
-  veto: { ...REGISTER, onDelete: ({ payload }) => ({ decision: payload === PASSWORD ? 'keep' : 'refuse' }) },
+  veto: {
+    ...REGISTER,
+    onDelete: ({ payload }) => ({ decision: payload === PASSWORD ? 'keep' : 'refuse' })
+  },
   /** A counter that sends a lookup before it counts. */
   slow: {
     ...REGISTER,
@@ -177,11 +186,15 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
     }),
     onUpdate: ({ state, incoming }) => ({ state: union([state, incoming]) }),
     onMerge: ({ siblings }) => ({
-      state: { ...union(siblings), ticks: sorted(siblings.flatMap((state) => numbers(state.ticks))) }
+      state: {
+        ...union(siblings),
+        ticks: sorted(siblings.flatMap((state) => numbers(state.ticks)))
+      }
     }),
     onTimer: ({ state, local, timer }) => {
       const { due, on } = timer as Tick
-      if (on === 'replica') return { local: { ticks: [...numbers(local.ticks), due].slice(-2 * BEATS) } }
+      if (on === 'replica')
+        return { local: { ticks: [...numbers(local.ticks), due].slice(-2 * BEATS) } }
       const ticks = sorted([...numbers(state.ticks), due])
       const stop: Timers = ['beat', 'pulse'].map((name) => ({ type: 'clear', name }))
       return { state: { ...state, ticks }, ...(ticks.length >= BEATS && { timers: stop }) }
@@ -205,29 +218,42 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   mirror: {
     onTimer: ({ key, results: [found, given] }) => {
       if (found === undefined) return { asks: { type: 'lookup', key } }
-      return given === undefined ? { asks: { type: 'put', key, nodes: nodesOf(found, 0, REPLICAS) } } : {}
+      return given === undefined
+        ? { asks: { type: 'put', key, nodes: nodesOf(found, 0, REPLICAS) } }
+        : {}
     }
   },
   /** Its ticks and gets change nothing. */
-  idle: { ...REGISTER, onGet: ({ state }) => ({ reply: state }), onTimer: (event) => tickOf(event, {}) },
+  idle: {
+    ...REGISTER,
+    onGet: ({ state }) => ({ reply: state }),
+    onTimer: (event) => tickOf(event, {})
+  },
   /** Counts its ticks. */
   busy: {
     ...REGISTER,
-    onTimer: (event) => tickOf(event, { state: { ...event.state, ticks: number(event.state.ticks) + 1 } })
+    onTimer: (event) =>
+      tickOf(event, { state: { ...event.state, ticks: number(event.state.ticks) + 1 } })
   },
   /** Its ticks change nothing, and its merge lists the tags of all versions. */
   merging: {
     ...REGISTER,
     onTimer: (event) => tickOf(event, {}),
     onMerge: ({ siblings }) => ({
-      state: { items: [...new Set(siblings.flatMap(({ tag, items }) => texts(items ?? [tag ?? ''])))].sort() }
+      state: {
+        items: [
+          ...new Set(siblings.flatMap(({ tag, items }) => texts(items ?? [tag ?? ''])))
+        ].sort()
+      }
     })
   },
   /** A cart that sets a timer when it is created. `own` has the names of the timers that no rival has set. */
   lease: {
     onPut: ({ state }) => {
       const own = texts(state.items)
-      const timers = own.map((name) => ({ type: 'set', name, after: LEASE_MS, on: 'primary' }) as const)
+      const timers = own.map(
+        (name) => ({ type: 'set', name, after: LEASE_MS, on: 'primary' }) as const
+      )
       return { state: { ...state, own }, timers }
     },
     onUpdate: ({ state, incoming }) => ({ state: union([state, incoming]) }),
@@ -324,7 +350,9 @@ const SPECIAL: ReadonlySet<Program> = new Set([
 ])
 
 /** Programs that are drawn with equal probability. */
-export const PROGRAM_NAMES: readonly Program[] = Object.keys(PROGRAMS).filter((name) => !SPECIAL.has(name))
+export const PROGRAM_NAMES: readonly Program[] = Object.keys(PROGRAMS).filter(
+  (name) => !SPECIAL.has(name)
+)
 
 /** The source that names a program. */
 export function sourceOf(program: Program): string {
@@ -358,7 +386,9 @@ function nodesOf(result: CallResult, from = 0, to = 3): readonly NodeId[] {
 
 function sumOf(result: CallResult): number {
   if (!result.ok || !('answers' in result.answer)) return 0
-  const counts = result.answer.answers.map((answer) => ('value' in answer ? decodeValue(answer.value) : 0))
+  const counts = result.answer.answers.map((answer) =>
+    'value' in answer ? decodeValue(answer.value) : 0
+  )
   return counts.reduce<number>((sum, count) => sum + number(count), 0)
 }
 

@@ -75,7 +75,8 @@ export class Sandbox {
         const { key, event, timer } = invocation
         trace.add(host.id, { type: 'invoking', turn, key, event, ...(timer && { tick: timer }) })
         // A real job may end after any invocation, when it has done enough work.
-        const later = behind && prng.chance(0.3) ? behind.slice(0, prng.below(behind.length)) : behind
+        const later =
+          behind && prng.chance(0.3) ? behind.slice(0, prng.below(behind.length)) : behind
         return this.#run(host, turn, invocation, later)
       }
       // The handler has already run in a batch. It is traced now, when the node takes its outcome.
@@ -94,7 +95,12 @@ export class Sandbox {
     }
   }
 
-  #run(host: Host, turn: number, asked: Invocation | Resumption, later?: readonly LaterInvocation[]): void {
+  #run(
+    host: Host,
+    turn: number,
+    asked: Invocation | Resumption,
+    later?: readonly LaterInvocation[]
+  ): void {
     const { life, id } = host
     const { handle, handling, agenda, trace, prng } = this.#init
     const invocation = 'chain' in asked ? asked.invocation : asked
@@ -116,7 +122,15 @@ export const WAITS = 'waits'
 
 function invoked(turn: number, { key, event, source }: Invocation, outcome: Outcome): EventBody {
   const used = 'chain' in outcome ? {} : { usage: outcome.usage }
-  return { type: 'invoked', turn, key, event, program: programOf(source), outcome: wordFor(outcome), ...used }
+  return {
+    type: 'invoked',
+    turn,
+    key,
+    event,
+    program: programOf(source),
+    outcome: wordFor(outcome),
+    ...used
+  }
 }
 
 function wordFor(outcome: Outcome): string {
@@ -204,7 +218,8 @@ function runProgram(invocation: Invocation, results: readonly CallResult[]): Out
       neighbors: invocation.neighbors ?? []
     }) ?? {}
   if (result.asks !== undefined) return waits(result.asks, results, result.signed ?? false)
-  if (result.fails !== undefined) return failed(result.fails, 'the handler failed, as it always does')
+  if (result.fails !== undefined)
+    return failed(result.fails, 'the handler failed, as it always does')
   return {
     ok: true,
     decision: result.decision ?? 'keep',
@@ -221,7 +236,11 @@ function runProgram(invocation: Invocation, results: readonly CallResult[]): Out
   }
 }
 
-function waits(asks: Omit<HandlerCall, 'id'>, results: readonly CallResult[], privileged: boolean): Outcome {
+function waits(
+  asks: Omit<HandlerCall, 'id'>,
+  results: readonly CallResult[],
+  privileged: boolean
+): Outcome {
   const chain = Buffer.from(encodeValue(results)).toString('base64')
   const calls = [{ id: results.length + 1, ...asks }]
   return { ok: true, chain, calls, privileged, usage: NO_USAGE }
@@ -238,6 +257,9 @@ function propertiesOf(encoded: EncodedValue | undefined): Properties {
 
 function isProperties(value: Value): value is Properties {
   return (
-    typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array)
+    typeof value === 'object' &&
+    value !== null &&
+    !Array.isArray(value) &&
+    !(value instanceof Uint8Array)
   )
 }

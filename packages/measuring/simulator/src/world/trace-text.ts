@@ -66,11 +66,14 @@ const TEXTS: { readonly [Type in TraceEvent['type']]: (event: EventOf<Type>) => 
   unstored: ({ key }) => `■ ${key} could not be stored`,
   unloaded: ({ key }) => `■ ${key} could not be read`,
   damaged: ({ key }) => `■ ${key} is damaged`,
-  located: ({ key, list, tookMs }) => `located ${key} at ${list.join(' ')} in ${tookMs.toFixed(1)} ms`,
-  invoking: ({ event, key, turn, tick }) => `runs ${event} on ${key} for turn ${turn}${showTick(tick)}`,
+  located: ({ key, list, tookMs }) =>
+    `located ${key} at ${list.join(' ')} in ${tookMs.toFixed(1)} ms`,
+  invoking: ({ event, key, turn, tick }) =>
+    `runs ${event} on ${key} for turn ${turn}${showTick(tick)}`,
   invoked: ({ program, event, key, outcome }) => `ran ${program}.${event} on ${key}: ${outcome}`,
   'given up': ({ turn, key }) => `gives up the handler of turn ${turn} on ${key}`,
-  ticked: ({ deadline, now, next }) => `was woken for ${deadline} at ${now}; next ${next ?? 'never'}`,
+  ticked: ({ deadline, now, next }) =>
+    `was woken for ${deadline} at ${now}; next ${next ?? 'never'}`,
   phase: ({ name }) => `════ ${name}`,
   holds: ({ key, record }) => `holds ${key} ${showRecord(record)}`,
   keeps: ({ home, keys }) => `keeps for ${home}: ${keys.join(' ')}`,
@@ -82,7 +85,9 @@ export function showMember({ id, stamp, status }: Member): string {
 }
 
 function showTick(tick: Tick | undefined): string {
-  return tick === undefined ? '' : `: ${tick.name} (${tick.on}), due at ${tick.due}, ${tick.missed} missed`
+  return tick === undefined
+    ? ''
+    : `: ${tick.name} (${tick.on}), due at ${tick.due}, ${tick.missed} missed`
 }
 
 function showMessage(message: Message): string {
@@ -142,7 +147,9 @@ export function showRecord({ context, siblings }: ObjectRecord): string {
 }
 
 function showVector(vector: VersionVector): string {
-  const entries = Object.entries(vector).map(([actor, counter]) => `${actor.slice(0, 4)}:${counter}`)
+  const entries = Object.entries(vector).map(
+    ([actor, counter]) => `${actor.slice(0, 4)}:${counter}`
+  )
   return `{${entries.join(' ')}}`
 }
 

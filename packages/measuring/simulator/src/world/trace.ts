@@ -64,7 +64,12 @@ export type EventBody =
   // the network; `node` is the sender of a `sent`, and the receiver of the others
   | { readonly type: 'sent'; readonly to: NodeId; readonly message: Message }
   | { readonly type: 'received'; readonly from: NodeId; readonly message: Message }
-  | { readonly type: 'dropped'; readonly from: NodeId; readonly message: Message; readonly why: string }
+  | {
+      readonly type: 'dropped'
+      readonly from: NodeId
+      readonly message: Message
+      readonly why: string
+    }
   | { readonly type: 'connected'; readonly peer: NodeId }
   | { readonly type: 'lost'; readonly peer: NodeId }
   /** One direction of a link stops carrying messages, or carries them again. */
@@ -91,7 +96,12 @@ export type EventBody =
   /** The copy was damaged. */
   | { readonly type: 'damaged'; readonly key: Key }
   // the overlay and the sandbox
-  | { readonly type: 'located'; readonly key: Key; readonly list: readonly NodeId[]; readonly tookMs: Millis }
+  | {
+      readonly type: 'located'
+      readonly key: Key
+      readonly list: readonly NodeId[]
+      readonly tookMs: Millis
+    }
   | {
       readonly type: 'invoking'
       /** The handler has run already, in a batch with an earlier event. */
@@ -116,7 +126,12 @@ export type EventBody =
   /** The node gives up a handler that waits for an answer. */
   | { readonly type: 'given up'; readonly turn: number; readonly key: Key }
   // time: the node was woken for `deadline`, and `next` is its next deadline; all by its own clock
-  | { readonly type: 'ticked'; readonly now: Millis; readonly deadline: Millis; readonly next?: Millis }
+  | {
+      readonly type: 'ticked'
+      readonly now: Millis
+      readonly deadline: Millis
+      readonly next?: Millis
+    }
   // the phases of a run, and at its end all copies, hints and open work
   | { readonly type: 'phase'; readonly name: Phase }
   | { readonly type: 'holds'; readonly key: Key; readonly record: ObjectRecord }
@@ -127,7 +142,8 @@ export type EventBody =
 export const MALFORMED = 'malformed: '
 
 /** Faults strike during `safety`, and are over from `healed` on. The later phases read all keys for the checkers (../run/run.ts). */
-export type Phase = 'safety' | 'healed' | 'full' | 'full look' | 'room' | 'reading' | 'last look' | 'end'
+export type Phase =
+  'safety' | 'healed' | 'full' | 'full look' | 'room' | 'reading' | 'last look' | 'end'
 
 /** One line of the trace. `node` is empty if the event concerns the whole world. */
 export type TraceEvent = { readonly at: Millis; readonly node: NodeId } & EventBody

@@ -2,7 +2,13 @@
 // But a hash stands in for the signature: the simulator tests what the cores do with a proof, not the cryptography.
 
 import { proofOf, type Verdict, type Verifier } from '@halley/cores'
-import { type ClientRequest, type Millis, type SignedEntry, sha256, signedText } from '@halley/model'
+import {
+  type ClientRequest,
+  type Millis,
+  type SignedEntry,
+  sha256,
+  signedText
+} from '@halley/model'
 
 const CLUSTER = 'simulated'
 

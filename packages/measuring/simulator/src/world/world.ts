@@ -102,7 +102,9 @@ export type OperatorQuery =
 export type Report = Extract<
   Effect,
   {
-    type: `operator.${'surveyed' | 'answered' | 'collected' | 'repaired' | 'counted'}` | 'membership.departed'
+    type:
+      | `operator.${'surveyed' | 'answered' | 'collected' | 'repaired' | 'counted'}`
+      | 'membership.departed'
   }
 >
 
@@ -158,7 +160,14 @@ export class World {
     const prng = createPrng(`${seed}/world`)
     this.#prng = prng
     const { agenda, trace, hosts } = this
-    this.#sandbox = new Sandbox({ handle, rejecting, handling: options.handling, agenda, trace, prng })
+    this.#sandbox = new Sandbox({
+      handle,
+      rejecting,
+      handling: options.handling,
+      agenda,
+      trace,
+      prng
+    })
     const roundTrip = (from: NodeId, to: NodeId) => this.#roundTrip(from, to)
     const overlay = new Overlay({
       options: options.overlay,
@@ -173,9 +182,19 @@ export class World {
     const neighbours = new Neighbours(overlay, hosts)
     const votes = new Votes(overlay)
     const deliver = (from: NodeId, to: NodeId, message: Message) => this.#arrive(from, to, message)
-    const links = new Links(options.links, { hosts, agenda, trace, prng: prng.fork('links'), deliver })
+    const links = new Links(options.links, {
+      hosts,
+      agenda,
+      trace,
+      prng: prng.fork('links'),
+      deliver
+    })
     const parts = { hosts, agenda, trace, links, overlay, neighbours, votes, roundTrip }
-    this.presence = new Presence({ ...parts, options: options.presence, prng: prng.fork('presence') })
+    this.presence = new Presence({
+      ...parts,
+      options: options.presence,
+      prng: prng.fork('presence')
+    })
     this.#roles = new Roles({ ...parts, presence: this.presence })
     this.links = links
     this.overlay = overlay
@@ -256,7 +275,9 @@ export class World {
 
   /** Ends the node after it has closed its connections, so that its peers need no timeout to notice. */
   close(id: NodeId, forGood: boolean): void {
-    const peers = this.presence.peersOf(id).map((peer) => [peer, this.#roundTrip(id, peer)] as const)
+    const peers = this.presence
+      .peersOf(id)
+      .map((peer) => [peer, this.#roundTrip(id, peer)] as const)
     this.crash(id, forGood)
     for (const [peer, took] of peers)
       if (took !== undefined) this.agenda.after(took / 2, () => this.presence.broke(id, peer))
@@ -320,7 +341,8 @@ export class World {
 
   /** The client stops waiting. */
   unwatch(node: NodeId, id: number): void {
-    if (this.#watchers.take(node, id) !== undefined) this.host(node).take({ type: 'client.gone', id })
+    if (this.#watchers.take(node, id) !== undefined)
+      this.host(node).take({ type: 'client.gone', id })
   }
 
   /** A client sends a request to a node. Returns false if the node is down. */
@@ -385,7 +407,9 @@ export class World {
         return this.#calls.get(host.id, effect.id)?.waits?.()
       case 'client.changed':
         // The client asks for the next state when the node is done with this input.
-        return void this.agenda.after(0, () => this.#watchers.take(host.id, effect.id)?.shown(effect.seen))
+        return void this.agenda.after(0, () =>
+          this.#watchers.take(host.id, effect.id)?.shown(effect.seen)
+        )
       case 'message.send':
         return this.#send(host.id, effect.to, effect.message)
       case 'placement.find':
@@ -395,8 +419,9 @@ export class World {
       case 'storage.store':
         return disk.store(effect.store, (durable) => answer(written(effect.id, durable)))
       case 'order.write':
-        return disk.store({ key: 'the groups', hints: [], unhints: [], order: effect.changes }, (durable) =>
-          answer({ type: durable ? 'order.written' : 'order.unwritten' })
+        return disk.store(
+          { key: 'the groups', hints: [], unhints: [], order: effect.changes },
+          (durable) => answer({ type: durable ? 'order.written' : 'order.unwritten' })
         )
       case 'order.post':
         return this.outside.post(host.id, effect.webhook, (result) =>
@@ -407,7 +432,8 @@ export class World {
         this.#connections.set(`${host.id} ${life} ${effect.id}`, connection)
         const report = (event: ResponseEvent): void =>
           answerSoon({ type: 'order.response', id: effect.id, event })
-        if (this.outside.request === undefined) return report({ problem: 'this world has no destinations' })
+        if (this.outside.request === undefined)
+          return report({ problem: 'this world has no destinations' })
         return this.outside.request(host.id, effect.request, report, connection.signal)
       }
       case 'order.disconnect':
@@ -419,7 +445,12 @@ export class World {
         return this.outside.findClass(host.id, effect.key, found, effect.query)
       }
       case 'order.undelivered':
-        return this.#sandbox.perform(host, { ...effect, type: 'sandbox.rejected', turn: 0, event: 'answer' })
+        return this.#sandbox.perform(host, {
+          ...effect,
+          type: 'sandbox.rejected',
+          turn: 0,
+          event: 'answer'
+        })
       case 'operator.surveyed':
       case 'operator.answered':
       case 'operator.collected':
@@ -447,13 +478,16 @@ export class World {
       case 'owned.validate': {
         if (this.outside.validate !== undefined) return this.outside.validate(effect, answerSoon)
         const verdict = verdictOf(effect.source, effect.entry)
-        return host.after(VALIDATING_MS, () => answer({ type: 'owned.validated', id: effect.id, verdict }))
+        return host.after(VALIDATING_MS, () =>
+          answer({ type: 'owned.validated', id: effect.id, verdict })
+        )
       }
       case 'membership.store': {
         const { membership } = effect
         this.trace.add(host.id, { type: 'members', members: membership.members })
-        return disk.store({ key: 'the membership', hints: [], unhints: [], membership }, (durable) =>
-          answer({ type: durable ? 'membership.stored' : 'membership.unstored' })
+        return disk.store(
+          { key: 'the membership', hints: [], unhints: [], membership },
+          (durable) => answer({ type: durable ? 'membership.stored' : 'membership.unstored' })
         )
       }
       case 'invariant.broken':
@@ -517,7 +551,12 @@ export class World {
       this.links.send(from, to, decodeMessage(bytes))
     } catch (error) {
       // A receiver drops a message that it cannot decode.
-      this.trace.add(to, { type: 'dropped', from, message, why: `${MALFORMED}${(error as Error).message}` })
+      this.trace.add(to, {
+        type: 'dropped',
+        from,
+        message,
+        why: `${MALFORMED}${(error as Error).message}`
+      })
     }
   }
 
@@ -590,7 +629,11 @@ function loaded(key: Key, found: Copy | Unreadable, disk: Disk): Input {
 /** The input that tells a node the outcome of a store. */
 function written(id: number, durable: boolean): Input {
   if (durable) return { type: 'storage.written', id }
-  return { type: 'storage.unwritten', id, failure: { code: 'STORAGE_FAILED', message: 'the disk is full' } }
+  return {
+    type: 'storage.unwritten',
+    id,
+    failure: { code: 'STORAGE_FAILED', message: 'the disk is full' }
+  }
 }
 
 /** Clients that nodes have not answered so far. */
@@ -610,7 +653,9 @@ class Calls<Client extends Pick<Caller, 'broken'>> {
   }
 
   find(node: NodeId, caller: Client): number | undefined {
-    return [...this.#open.getOrInsertComputed(node, () => new Map())].find(([, open]) => open === caller)?.[0]
+    return [...this.#open.getOrInsertComputed(node, () => new Map())].find(
+      ([, open]) => open === caller
+    )?.[0]
   }
 
   get(node: NodeId, id: number): Client | undefined {

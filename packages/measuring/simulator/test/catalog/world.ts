@@ -114,7 +114,15 @@ class Host {
   fault(): void {
     const { prng, agenda } = this.#world
     const ms = prng.below(12_000)
-    const fault = prng.pick(['cut', 'pause', 'suspension', 'clock', 'restart', 'lie', 'catalog'] as const)
+    const fault = prng.pick([
+      'cut',
+      'pause',
+      'suspension',
+      'clock',
+      'restart',
+      'lie',
+      'catalog'
+    ] as const)
     if (agenda.now < this.#pausedUntil) return
     if (fault === 'cut') this.#cutUntil = agenda.now + ms
     else if (fault === 'catalog') this.#world.lostUntil = agenda.now + ms
@@ -233,7 +241,11 @@ class Host {
     if (this.#revision >= promised) world.note('a call is current')
     else if (isOrdered && this.#isOnlyCatalogLost) world.note('only the catalog is lost')
     else if (!isOrdered && (this.#wasTroubled || isSlow)) world.note('the grace is over')
-    else world.report('current', `${this.id} uses revision ${this.#revision} after the deploy of ${promised}`)
+    else
+      world.report(
+        'current',
+        `${this.id} uses revision ${this.#revision} after the deploy of ${promised}`
+      )
   }
 }
 

@@ -27,8 +27,12 @@ export function plantBehindSwitches(mutations: readonly Mutation[]): Set<number>
   registerHooks({
     load(url, context, nextLoad) {
       const loaded = nextLoad(url, context)
-      const own = [...mutations.entries()].filter(([, { file }]) => url.endsWith(`/packages/${file}`))
-      return own.length === 0 ? loaded : { ...loaded, source: withSwitches(String(loaded.source), own) }
+      const own = [...mutations.entries()].filter(([, { file }]) =>
+        url.endsWith(`/packages/${file}`)
+      )
+      return own.length === 0
+        ? loaded
+        : { ...loaded, source: withSwitches(String(loaded.source), own) }
     }
   })
   return faultsOn
@@ -43,13 +47,20 @@ function withSwitches(source: string, mutations: readonly [number, Mutation][]):
 }
 
 /** The text to insert for one fault, and where. */
-function switchOf(source: string, program: Syntax, index: number, { what, file, find, replace }: Mutation) {
+function switchOf(
+  source: string,
+  program: Syntax,
+  index: number,
+  { what, file, find, replace }: Mutation
+) {
   const start = source.indexOf(find)
   if (start < 0 || source.includes(find, start + 1))
     throw new Error(`the text of the fault "${what}" is not exactly once in ${file}`)
   const body = bodyAround(program, start, start + find.length)
-  if (body === undefined) throw new Error(`the text of the fault "${what}" is not inside a function`)
-  const faulty = source.slice(body.start, start) + replace + source.slice(start + find.length, body.end)
+  if (body === undefined)
+    throw new Error(`the text of the fault "${what}" is not inside a function`)
+  const faulty =
+    source.slice(body.start, start) + replace + source.slice(start + find.length, body.end)
   return body.type === 'BlockStatement'
     ? { at: body.start + 1, text: `if (faultsOn.has(${index})) { ${faulty}; return }` }
     : { at: body.start, text: `faultsOn.has(${index}) ? (${faulty}) : ` }
@@ -62,6 +73,7 @@ function bodyAround(node: Syntax, start: number, end: number): Syntax | undefine
   const child = (Object.values(node).flat() as (Syntax | undefined)[]).find(contains)
   if (child === undefined) return undefined
   return (
-    bodyAround(child, start, end) ?? (node.params !== undefined && child === node.body ? child : undefined)
+    bodyAround(child, start, end) ??
+    (node.params !== undefined && child === node.body ? child : undefined)
   )
 }

@@ -279,7 +279,8 @@ const REPLICATION: readonly Mutation[] = [
     caughtBy: 2,
     file: 'dht/replication/src/replica/replica.ts',
     find: 'for (const { writer } of refused) writer.refused(failure)',
-    replace: 'for (const { writer, dots } of refused) writer.stored((entry.durable as Copy).record, dots)'
+    replace:
+      'for (const { writer, dots } of refused) writer.stored((entry.durable as Copy).record, dots)'
   },
   {
     what: 'keeps counting under the same name after its disk refused a write',
@@ -441,7 +442,8 @@ const OBJECTS: readonly Mutation[] = [
     caughtBy: 'a-context-from-across-a-partition.txt',
     file: 'dht/objects/src/next-step.ts',
     find: 'return context !== undefined && !descends(record.context, context)',
-    replace: 'return context !== undefined && descends({}, context) && !descends(record.context, context)'
+    replace:
+      'return context !== undefined && descends({}, context) && !descends(record.context, context)'
   },
   {
     what: 'lets a put without a context take a free key without permission',
@@ -695,7 +697,8 @@ const ANTI_ENTROPY: readonly Mutation[] = [
     caughtBy: 'written-over-a-damaged-copy.txt',
     file: 'dht/replication/src/replication.ts',
     find: 'else this.#replica.disown(key, damage.mark, failure)',
-    replace: 'else this.#replica.loaded(key, { record: { context: {}, siblings: [] }, local: null })'
+    replace:
+      'else this.#replica.loaded(key, { record: { context: {}, siblings: [] }, local: null })'
   }
 ]
 
@@ -1180,7 +1183,8 @@ const ORDERED: readonly Mutation[] = [
     file: 'dht/objects/src/turns/handler-runs.ts',
     family: 'o',
     find: 'chains.ended(turn.id)',
-    replace: 'chains.ended(turn.id); this.#parts.cacheStamps.wrote({ ...turn, outcomes: [outcome] })'
+    replace:
+      'chains.ended(turn.id); this.#parts.cacheStamps.wrote({ ...turn, outcomes: [outcome] })'
   },
   {
     what: 'leaves rows out of a snapshot',

@@ -26,7 +26,9 @@ for (const index of indexes) {
 }
 
 for (const [family, faults] of Map.groupBy(uncaught, (index) => familyOf(MUTATIONS[index]!))) {
-  const plans = readdirSync(PLANS).filter((name) => planIn(name).seed.replace(/\d+$/, '') === family)
+  const plans = readdirSync(PLANS).filter(
+    (name) => planIn(name).seed.replace(/\d+$/, '') === family
+  )
   for (const run of [...plans, ...Array.from({ length: seeds }, (_, at) => at + 1)]) {
     const left = faults.filter((index) => uncaught.has(index))
     if (left.length > 0) tryTogether(left, family, run)
@@ -38,7 +40,8 @@ function tryTogether(faults: readonly number[], family: string, run: Run): void 
   const violation = firstViolation(faults, family, run)
   if (violation === undefined) return
   // A run that also fails without a fault proves nothing.
-  if (!passes.has(family + run)) passes.set(family + run, firstViolation([], family, run) === undefined)
+  if (!passes.has(family + run))
+    passes.set(family + run, firstViolation([], family, run) === undefined)
   if (!passes.get(family + run)) return
   if (faults.length > 1) {
     tryTogether(faults.slice(0, faults.length >> 1), family, run)
@@ -50,7 +53,11 @@ function tryTogether(faults: readonly number[], family: string, run: Run): void 
   parentPort?.postMessage({ index, by: run, violation } satisfies Verdict)
 }
 
-function firstViolation(faults: readonly number[], family: string, run: Run): Violation | undefined {
+function firstViolation(
+  faults: readonly number[],
+  family: string,
+  run: Run
+): Violation | undefined {
   faultsOn.clear()
   for (const index of faults) faultsOn.add(index)
   try {

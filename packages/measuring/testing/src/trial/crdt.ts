@@ -21,7 +21,8 @@ import type { PlainObject } from '@halley/sandbox'
 import type { Ended } from './network.ts'
 import { refused } from './ordered.ts'
 
-const encode = (state: unknown): Uint8Array => encodeValue(state, 'the state', Number.POSITIVE_INFINITY)
+const encode = (state: unknown): Uint8Array =>
+  encodeValue(state, 'the state', Number.POSITIVE_INFINITY)
 
 /** The types of the fields, if the event has created or upgraded a state that has some. */
 export function declarationOf({ outcome }: Ended): RecordDeclaration | undefined {
@@ -40,7 +41,9 @@ export function withCheckedFields(ended: Ended, loaded: RecordDeclaration | unde
   const handlers = outcome.handlers.filter((name) => name !== CRDT_MARK)
   const declared = declarationOf(ended)
   return orRefused(ended, () => {
-    const state = declared ? decodeValue(conformedState(declared, encode(outcome.state))) : outcome.state
+    const state = declared
+      ? decodeValue(conformedState(declared, encode(outcome.state)))
+      : outcome.state
     if (loaded !== undefined && outcome.decision === 'keep') checkParts(loaded, state as Value)
     return { ...ended, outcome: { ...outcome, state: state as PlainObject, actions, handlers } }
   })
@@ -82,7 +85,11 @@ export function mergeFields(
 }
 
 /** The same without crdt fields, where the state is one value. An onMerge begins with the latest version. */
-export function mergeValues(initial: PlainObject, versions: readonly PlainObject[], hasOnMerge: boolean) {
+export function mergeValues(
+  initial: PlainObject,
+  versions: readonly PlainObject[],
+  hasOnMerge: boolean
+) {
   const changed = versions.filter((version) => !areSameBytes(encode(version), encode(initial)))
   const merged = (hasOnMerge ? versions : changed).at(-1) ?? initial
   return { versions, merged, isExact: changed.length < 2 }
@@ -92,7 +99,9 @@ export function mergeValues(initial: PlainObject, versions: readonly PlainObject
 export function unlessConflict(ended: Ended): Ended {
   const { outcome } = ended
   if (!outcome.ok) return ended
-  const isDefault = outcome.actions.some((action) => action.type === 'crdt' && action.isDefault === true)
+  const isDefault = outcome.actions.some(
+    (action) => action.type === 'crdt' && action.isDefault === true
+  )
   if (outcome.handlers.includes('onMerge') && !isDefault) return ended
   const message =
     'several siblings have changed state that has no crdt type, and there is no onMerge, so they stay in conflict. Give those fields types, or add an onMerge'

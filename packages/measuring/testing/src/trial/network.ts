@@ -2,7 +2,15 @@
 // validated as at a real node (objects/calls.ts). Other keys are empty until the handler puts something there.
 import { defined, type Value } from '@halley/model'
 import { callRefusal } from '@halley/objects'
-import type { Call, CallResult, Failed, Finished, Invocation, PlainObject, Sandbox } from '@halley/sandbox'
+import type {
+  Call,
+  CallResult,
+  Failed,
+  Finished,
+  Invocation,
+  PlainObject,
+  Sandbox
+} from '@halley/sandbox'
 
 /** Id of the single node. */
 export const NODE = 'try'
@@ -56,7 +64,12 @@ function answer(call: Call, others: Map<string, Value>, signed: boolean): CallRe
   const nodes = 'nodes' in call && call.nodes !== undefined ? { nodes: call.nodes } : {}
   const value = 'value' in call && call.value !== undefined ? { value: SOMETHING } : {}
   const asked = { id, type, key, ...nodes, ...value }
-  const refusal = callRefusal(asked, { key: NODE, caller: { id: NODE }, alone: false, privileged: signed })
+  const refusal = callRefusal(asked, {
+    key: NODE,
+    caller: { id: NODE },
+    alone: false,
+    privileged: signed
+  })
   if (refusal !== undefined) return { id, ok: false, error: refusal }
   if (type === 'lookup') return { id, ok: true, value: [{ id: NODE }] }
   if (type === 'put' && call.nodes === undefined) {
@@ -67,11 +80,18 @@ function answer(call: Call, others: Map<string, Value>, signed: boolean): CallRe
   const { nodes: named } = call
   if (named === undefined) return { id, ok: true, ...defined({ value: others.get(key) }) }
   const own = type === 'put' ? { node: NODE } : { node: NODE, error: OWN_NODE }
-  return { id, ok: true, value: named.map((node) => (node === NODE ? own : { node, error: NO_NODE })) }
+  return {
+    id,
+    ok: true,
+    value: named.map((node) => (node === NODE ? own : { node, error: NO_NODE }))
+  }
 }
 
 // The rules only check whether a call has a value, not which one.
 const SOMETHING = new Uint8Array(0)
 
-const OWN_NODE = { code: 'OWN_NODE', message: 'this node runs the handler, which can read `local` itself' }
+const OWN_NODE = {
+  code: 'OWN_NODE',
+  message: 'this node runs the handler, which can read `local` itself'
+}
 const NO_NODE = { code: 'TIMEOUT', message: 'there is no other node here' }

@@ -1,9 +1,29 @@
 // Applies the restrictions of ordered objects to a trial (run-event.ts), so that it fails where a node would, with the same messages
 // (dht/objects/src/events/ordered.ts).
 
-import { decodedRow, encodedRow, ROW_BYTES, RowTransaction, rowName, spanOfRows } from '@halley/class-model'
-import { ChangedAttachments, encodeValue, type Failure, ModelError, NO_ATTACHMENTS } from '@halley/model'
-import { LOCAL_WITHHELD, NO_CALLS, NO_LOCAL, ONLY_ORDERED, replicaRefusal, sendsOf } from '@halley/objects'
+import {
+  decodedRow,
+  encodedRow,
+  ROW_BYTES,
+  RowTransaction,
+  rowName,
+  spanOfRows
+} from '@halley/class-model'
+import {
+  ChangedAttachments,
+  encodeValue,
+  type Failure,
+  ModelError,
+  NO_ATTACHMENTS
+} from '@halley/model'
+import {
+  LOCAL_WITHHELD,
+  NO_CALLS,
+  NO_LOCAL,
+  ONLY_ORDERED,
+  replicaRefusal,
+  sendsOf
+} from '@halley/objects'
 import type { Failed, Invocation, PlainObject, Sandbox } from '@halley/sandbox'
 import { type Ended, isRead, NO_READS } from './network.ts'
 
@@ -15,7 +35,13 @@ const NO_MERGE: Failure = {
 }
 
 /** A failure if ordered objects do not support the trial's event. */
-export function trialRefusal({ event, local }: { event: string; local?: unknown }): Ended | undefined {
+export function trialRefusal({
+  event,
+  local
+}: {
+  event: string
+  local?: unknown
+}): Ended | undefined {
   if (event === 'merge') return refused(NO_MERGE)
   if (local !== undefined) return refused(NO_LOCAL)
   const failure = event === 'select' ? replicaRefusal(['selectReplicas'], []) : undefined
@@ -38,7 +64,9 @@ export async function runOrdered(
   }
   const outcome = await sandbox.invoke({ ...invocation, withholdLocal: true, rows })
   if (!outcome.ok)
-    return outcome.error.code === LOCAL_WITHHELD ? refused(NO_LOCAL, outcome.usage) : { outcome, calls: [] }
+    return outcome.error.code === LOCAL_WITHHELD
+      ? refused(NO_LOCAL, outcome.usage)
+      : { outcome, calls: [] }
   if (outcome.chain !== undefined) {
     sandbox.drop(outcome.chain)
     return refused(outcome.actions.some(isRead) ? NO_READS : NO_CALLS, outcome.usage)
@@ -51,7 +79,11 @@ export async function runOrdered(
   const after = Array.from(new ChangedAttachments(stored, changes).scan(spanOfRows({})), (row) =>
     decodedRow(encodedRow(row))
   )
-  return { outcome, calls: [], rows: Object.fromEntries(after.map(({ key, value }) => [key, value])) }
+  return {
+    outcome,
+    calls: [],
+    rows: Object.fromEntries(after.map(({ key, value }) => [key, value]))
+  }
 }
 
 /** Fails a trial whose messages or webhooks a node would refuse. Their destinations are not checked, because a trial knows none. */

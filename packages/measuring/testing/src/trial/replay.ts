@@ -59,7 +59,13 @@ export async function* replayJournal(
       outcome = found
       return true
     }
-    await sandbox.run({ ...common, state: stored, cache: { name: key, stamp }, events: [{ event }], take })
+    await sandbox.run({
+      ...common,
+      state: stored,
+      cache: { name: key, stamp },
+      events: [{ event }],
+      take
+    })
     if (outcome === undefined || (outcome.ok && outcome.chain !== undefined))
       throw new Error('a workflow has waited for its host')
     if (!outcome.ok)

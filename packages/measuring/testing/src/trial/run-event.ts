@@ -89,7 +89,10 @@ export interface Trial {
 }
 
 /** Handlers run in the caller's thread, because starting a worker takes longer than most handlers. */
-export const TRIAL_SANDBOX = { workers: 0, deployedLimits: deployedSandboxLimits(HIGHEST_OBJECT_LIMITS) }
+export const TRIAL_SANDBOX = {
+  workers: 0,
+  deployedLimits: deployedSandboxLimits(HIGHEST_OBJECT_LIMITS)
+}
 
 /** The limits of the sandbox for this code, as at a node with these limits. */
 export function trialLimits(code: string, limits: ObjectLimits, deployed = false) {
@@ -126,7 +129,10 @@ export async function runEvent(
   const run = async (invocation: Pick<Invocation, 'event' | 'state'>) =>
     trial.ordered === true
       ? checkSends(await runOrdered(sandbox, { ...common, ...invocation }, trial.rows), true)
-      : checkSends(await runToCompletion(sandbox, { ...common, ...invocation }, trial.signed === true), false)
+      : checkSends(
+          await runToCompletion(sandbox, { ...common, ...invocation }, trial.signed === true),
+          false
+        )
   const first = await run({
     ...given,
     event: event === 'put' ? eventOf(event, trial, payload) : eventOf('load', trial, undefined)
@@ -276,7 +282,9 @@ function eventOf(type: EventType, trial: Trial, payload: Value | undefined): San
     },
     ...(type === 'update' || type === 'message' || type === 'answer' ? { incoming } : {}),
     ...(type === 'select' ? { neighbors: payload ?? [{ id: NODE, address: '127.0.0.1' }] } : {}),
-    ...(type === 'timer' ? { timer: payload ?? { name: 'tick', due: time, missed: 0, on: 'primary' } } : {}),
+    ...(type === 'timer'
+      ? { timer: payload ?? { name: 'tick', due: time, missed: 0, on: 'primary' } }
+      : {}),
     time,
     seed: 'try'
   }

@@ -9,7 +9,10 @@ import { CLASSES } from './released.ts'
 const notesAt = (node: TestNode) =>
   node.object<{ write(note: string): void; show(): unknown }>('notes', 'one')
 
-async function writeOnBothSides(sides: Awaited<ReturnType<typeof twoSides>>, code: string): Promise<void> {
+async function writeOnBothSides(
+  sides: Awaited<ReturnType<typeof twoSides>>,
+  code: string
+): Promise<void> {
   await sides.left.classes.deploy('notes', { code })
   await notesAt(sides.right).write('first')
   await sides.split()
@@ -35,8 +38,11 @@ test('a class with neither types nor an onMerge conflicts, until a deploy brings
   const { source } = CLASSES.untyped
   await writeOnBothSides(sides, await classCode(source))
   await assert.rejects(notesAt(sides.right).show(), { code: 'CONFLICT' })
-  const onMerge = 'onMerge(all) { this.note = all.map(({ state }) => state.note).sort().join() } write('
-  await sides.left.classes.deploy('notes', { code: await classCode(source.replace('write(', onMerge)) })
+  const onMerge =
+    'onMerge(all) { this.note = all.map(({ state }) => state.note).sort().join() } write('
+  await sides.left.classes.deploy('notes', {
+    code: await classCode(source.replace('write(', onMerge))
+  })
   assert.equal(await notesAt(sides.right).show(), 'earlier,later')
 })
 

@@ -25,7 +25,9 @@ describe('undeclared state', () => {
     assert.deepEqual(await cross({ fields, before: B, left: A, right: COUNT }), [state(1, 1, 1)]))
 
   test('is left to an onMerge', async () =>
-    assert.deepEqual(await cross({ fields, left: A, right: B, more: 'onMerge() {}' }), [state(0, 1, 1)]))
+    assert.deepEqual(await cross({ fields, left: A, right: B, more: 'onMerge() {}' }), [
+      state(0, 1, 1)
+    ]))
 
   test('conflicts if equal requests are made in the same millisecond', async () => {
     await using sides = await twoSides(objectWith(fields, [A]))
@@ -69,7 +71,12 @@ describe('undeclared state', () => {
 
   for (const [name, action, tick, expected] of [
     ['is no conflict if the same tick has changed it alike', COUNT, A, [state(2, 1, 0)]],
-    ['conflicts if requests have changed it before that tick', A, A, [state(0, 2, 0), state(0, 2, 0)]],
+    [
+      'conflicts if requests have changed it before that tick',
+      A,
+      A,
+      [state(0, 2, 0), state(0, 2, 0)]
+    ],
     [
       'conflicts if the ticks have different results',
       'this.count += n',
@@ -93,7 +100,11 @@ describe('undeclared state', () => {
     await using sides = await twoSides(objectWith(fields, [A]))
     await sides.split()
     for (const node of [sides.left, sides.right])
-      await node.put('k', { value: { action: A }, update: true, idempotencyKey: 'the-same-request' })
+      await node.put('k', {
+        value: { action: A },
+        update: true,
+        idempotencyKey: 'the-same-request'
+      })
     await sides.heal()
     assert.deepEqual(await sides.answers(), [state(0, 1, 0)])
   })
@@ -130,13 +141,19 @@ describe('if both sides have written, and one has deployed', () => {
   const [FIELDS, COUNT] = ["count: crdt.counter(), title: 'a'", 'this.count++']
 
   /** Each side counts once before the deploy, so their values are equal. */
-  async function deployed(fields: string, upgrade?: string, { before = FIELDS, right = COUNT } = {}) {
+  async function deployed(
+    fields: string,
+    upgrade?: string,
+    { before = FIELDS, right = COUNT } = {}
+  ) {
     await using sides = await twoSides(objectWith(before, [COUNT, `${COUNT}; ${COUNT}`]))
     await sides.split()
     await act(sides.left, COUNT)
     await sides.network.advance('1s')
     await act(sides.right, right)
-    await sides.left.deploy('k', { code: objectWith(fields, [], upgrade && `onUpgrade(old) { ${upgrade} }`) })
+    await sides.left.deploy('k', {
+      code: objectWith(fields, [], upgrade && `onUpgrade(old) { ${upgrade} }`)
+    })
     await sides.heal()
     return await sides.answers()
   }
@@ -145,9 +162,10 @@ describe('if both sides have written, and one has deployed', () => {
     assert.deepEqual(await deployed(`${FIELDS}, plan: 1`), [{ count: 2, title: 'a', plan: 1 }]))
 
   test('a moved field that neither side has written merges', async () =>
-    assert.deepEqual(await deployed('count: crdt.counter()', 'this.name = old.title; delete this.title'), [
-      { count: 2, name: 'a' }
-    ]))
+    assert.deepEqual(
+      await deployed('count: crdt.counter()', 'this.name = old.title; delete this.title'),
+      [{ count: 2, name: 'a' }]
+    ))
 
   for (const [name, ...terms] of [
     ['a total', FIELDS, 'this.total = old.count', { right: `${COUNT}; ${COUNT}` }],
@@ -187,7 +205,9 @@ describe('a restore', () => {
     TITLE
   ])
 
-  async function restored(onRight: (node: TestNode, restore: () => Promise<unknown>) => Promise<unknown>) {
+  async function restored(
+    onRight: (node: TestNode, restore: () => Promise<unknown>) => Promise<unknown>
+  ) {
     await using sides = await twoSides(code)
     await act(sides.left, FILL)
     const { versions } = (await sides.left.exportOne('k')).objects[0]!

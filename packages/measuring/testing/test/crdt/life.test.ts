@@ -69,7 +69,9 @@ test('an update that replaces the state removes only what it has seen', async ()
 })
 
 test('an existing object adopts the types by a deploy, and its siblings merge only with an onMerge', async () => {
-  const old = objectWith('count: 0, tags: [1], prices: { tea: 3 }', ['this.tags.push(n); this.count += n'])
+  const old = objectWith('count: 0, tags: [1], prices: { tea: 3 }', [
+    'this.tags.push(n); this.count += n'
+  ])
   await using sides = await twoSides(old)
   await sides.split()
   await act(sides.left, 'this.tags.push(n); this.count += n', 2)
@@ -83,7 +85,9 @@ test('an existing object adopts the types by a deploy, and its siblings merge on
   assert.equal((await sides.answers()).length, 2)
   await sides.left.deploy('k', { code: objectWith(fields, [], 'onMerge() {}') })
   await sides.network.advance('5s')
-  assert.deepEqual(await sides.answers(), [{ ...state(3, 1, 2, 3), prices: new Map([['tea', 3]]), more: 5 }])
+  assert.deepEqual(await sides.answers(), [
+    { ...state(3, 1, 2, 3), prices: new Map([['tea', 3]]), more: 5 }
+  ])
 })
 
 test('a deploy whose types do not fit the data is refused', async () => {
@@ -103,11 +107,16 @@ test('counts of the old code during the adopting deploy are kept, as a conflict'
 
 test('a set that a deploy adds to the entries of a map has its initial elements', async () => {
   await using sides = await twoSides(undefined)
-  await sides.left.put('k', { code: 'export default { x: crdt.map({ text: "" }) }', value: { x: { a: {} } } })
+  await sides.left.put('k', {
+    code: 'export default { x: crdt.map({ text: "" }) }',
+    value: { x: { a: {} } }
+  })
   await sides.left.deploy('k', {
     code: 'export default { x: crdt.map({ text: "", labels: crdt.set(["new"]) }) }'
   })
-  assert.deepEqual(await sides.answers(), [{ x: new Map([['a', { text: '', labels: new Set(['new']) }]]) }])
+  assert.deepEqual(await sides.answers(), [
+    { x: new Map([['a', { text: '', labels: new Set(['new']) }]]) }
+  ])
 })
 
 test('with an onMerge, what an upgrade does on both sides counts once, and brings back no entry', async () => {
@@ -125,7 +134,9 @@ test('with an onMerge, what an upgrade does on both sides counts once, and bring
   await act(sides.left, remove, 1)
   await act(sides.right, remove, 2)
   await sides.heal()
-  assert.deepEqual(await sides.answers(), [{ users: new Map([[3, { name: 'U3', points: 103, level: 1 }]]) }])
+  assert.deepEqual(await sides.answers(), [
+    { users: new Map([[3, { name: 'U3', points: 103, level: 1 }]]) }
+  ])
 })
 
 test('an export that both sides import counts once, also with a name that is a number', async () => {
@@ -203,7 +214,8 @@ test('1,000 entries are updated and merged within the limits of an open network'
     "this.todos.get('todo-' + n).likes++",
     "this.tags.delete('tag-' + n); this.todos.delete('todo-' + n)"
   ]
-  const fields = 'tags: crdt.set(), todos: crdt.map({ text: "", done: false, likes: crdt.counter() })'
+  const fields =
+    'tags: crdt.set(), todos: crdt.map({ text: "", done: false, likes: crdt.counter() })'
   const onGet =
     'onGet() { let likes = 0; for (const todo of this.todos.values()) likes += todo.likes; return [this.tags.size, likes] }'
   await using sides = await twoSides(objectWith(fields, [fill, like, drop], onGet), { open: true })
@@ -237,7 +249,10 @@ interface Cart {
 test('a class with crdt fields is always-writable, and an instance may begin on both sides', async () => {
   await using sides = await twoSides(undefined)
   await sides.left.classes.deploy('cart', { code: await classCode(CART) })
-  const [left, right] = [sides.left.object<Cart>('cart', 'ann'), sides.right.object<Cart>('cart', 'ann')]
+  const [left, right] = [
+    sides.left.object<Cart>('cart', 'ann'),
+    sides.right.object<Cart>('cart', 'ann')
+  ]
   await sides.network.advance('5s')
   await Promise.all([left.show(), right.show()])
   await sides.split()
@@ -265,7 +280,8 @@ test('a class may get its types from constants and functions of its file', async
       show() { return [this.count, this.stats.calls, [...this.seen.tags].sort(), this.hasBegun] }
     }`)
   await sides.left.classes.deploy('tally', { code })
-  const at = (node: TestNode) => node.object<{ add(tag: string): void; show(): unknown }>('tally', 'one')
+  const at = (node: TestNode) =>
+    node.object<{ add(tag: string): void; show(): unknown }>('tally', 'one')
   await at(sides.right).add('a')
   await sides.split()
   await at(sides.left).add('b')
@@ -343,7 +359,10 @@ test('a value that is imported under the key of an instance gets its types, and 
   await using sides = await twoSides(undefined)
   await sides.left.classes.deploy('cart', { code: await classCode(CART) })
   await sides.left.import('cart/ann', [{ value: { '#items': new Map([['tea', 5]]) } }])
-  const [left, right] = [sides.left.object<Cart>('cart', 'ann'), sides.right.object<Cart>('cart', 'ann')]
+  const [left, right] = [
+    sides.left.object<Cart>('cart', 'ann'),
+    sides.right.object<Cart>('cart', 'ann')
+  ]
   await sides.network.advance('5s')
   await right.show()
   await sides.split()
@@ -360,7 +379,9 @@ test('the dry run of a class finds the instances that its types do not fit', asy
   await sides.left.classes.deploy('price', { code: await price('0') })
   await sides.left.object<{ raise(): void }>('price', 'tea').raise()
   await sides.network.advance('5s')
-  const { failures } = await sides.left.classes.tryUpgrade('price', { code: await price('crdt.counter()') })
+  const { failures } = await sides.left.classes.tryUpgrade('price', {
+    code: await price('crdt.counter()')
+  })
   assert.match(JSON.stringify(failures), /euros is a fraction/)
 })
 
@@ -368,7 +389,10 @@ test('a small state whose entries would each get a large initial value is refuse
   await using sides = await twoSides(undefined, { open: true })
   const code = 'export default { x: crdt.map({ text: "a".repeat(20_000) }) }'
   const x = Object.fromEntries(Array.from({ length: 2_000 }, (_, key) => [key, {}]))
-  await assert.rejects(sides.left.put('k', { code, value: { x } }), /lack most of their declared fields/)
+  await assert.rejects(
+    sides.left.put('k', { code, value: { x } }),
+    /lack most of their declared fields/
+  )
 })
 
 test('in an ordered object, adding an element again writes nothing', async () => {

@@ -6,12 +6,16 @@ import { twoSides } from '../two-sides.ts'
 import { CLASSES, importBoard } from './released.ts'
 import { act, objectWith } from './sides.ts'
 
-const REFUSED = { code: 'CODE_INVALID', message: /^cards\.get\(…\)\.votes is a number without a crdt type/ }
+const REFUSED = {
+  code: 'CODE_INVALID',
+  message: /^cards\.get\(…\)\.votes is a number without a crdt type/
+}
 
 test('a put and a deploy name the field, and the types that suit it', async () => {
   await using sides = await twoSides('export default {}')
   for (const [type, message] of Object.entries({
-    'crdt.map({ votes: 0 })': /^x\.get\(…\)\.votes is a number .*Write crdt\.counter\(\).*crdt\.latest\(…\)/,
+    'crdt.map({ votes: 0 })':
+      /^x\.get\(…\)\.votes is a number .*Write crdt\.counter\(\).*crdt\.latest\(…\)/,
     'crdt.map(0)': /^x\.get\(…\) is a number/,
     'crdt.map(crdt.map(0n))': /^x\.get\(…\)\.get\(…\) is a bigint/,
     '{ a: crdt.counter(), tags: [] }': /^x\.tags is an array .*Write crdt\.set\(\)/,
@@ -51,7 +55,9 @@ test('a stored object keeps running, and crdt.latest keeps its history', async (
   await act(left, vote, 2)
   await act(right, vote, 1)
   await sides.heal()
-  assert.deepEqual(await sides.answers(), [{ cards: new Map().set(1, { votes: 2 }).set(2, { votes: 1 }) }])
+  assert.deepEqual(await sides.answers(), [
+    { cards: new Map().set(1, { votes: 2 }).set(2, { votes: 1 }) }
+  ])
 })
 
 test('a class is refused too, also as a dry run', async () => {
@@ -65,7 +71,8 @@ test('a stored class upgrades, creates instances, rolls back and can be deployed
   await using sides = await twoSides(undefined)
   const { left } = sides
   await importBoard(left)
-  const board = (id: string) => left.object<{ vote(id: string): void; show(): unknown }>('board', id)
+  const board = (id: string) =>
+    left.object<{ vote(id: string): void; show(): unknown }>('board', id)
   const cards = (votes: number) => new Map([['a', { votes }]])
   for (const id of ['one', 'new']) await board(id).vote('a')
   assert.deepEqual(await board('one').show(), { cards: cards(2), edition: 2 })

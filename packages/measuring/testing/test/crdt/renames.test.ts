@@ -26,7 +26,9 @@ test('a write that has missed the rename merges exactly, at the top and in a nes
   await act(sides.left, action)
   for (const n of [2, 10]) await act(sides.right, old, n)
   await sides.heal()
-  assert.deepEqual(await sides.answers(), [{ stars: 115, labels: new Set([10]), usage: { visits: 215 } }])
+  assert.deepEqual(await sides.answers(), [
+    { stars: 115, labels: new Set([10]), usage: { visits: 215 } }
+  ])
 })
 
 test('so does one in the entries of a map, where onUpgrade finds the new names', async () => {
@@ -36,7 +38,11 @@ test('so does one in the entries of a map, where onUpgrade finds the new names',
     "this.all.get('taxi').thanks += n"
   ]
   await using sides = await twoSides(
-    objectWith("all: crdt.map({ note: '', thanks: crdt.counter(), checked: false })", [add, edit, thank])
+    objectWith("all: crdt.map({ note: '', thanks: crdt.counter(), checked: false })", [
+      add,
+      edit,
+      thank
+    ])
   )
   await act(sides.left, add)
   await sides.split()
@@ -113,7 +119,9 @@ test('the former code takes a rename back', async () => {
 })
 
 test('a rename that would replace a field is refused', async () => {
-  await using sides = await twoSides('export default { likes: crdt.counter(1), stars: crdt.counter(2) }')
+  await using sides = await twoSides(
+    'export default { likes: crdt.counter(1), stars: crdt.counter(2) }'
+  )
   await assert.rejects(sides.left.deploy('k', { code: STARS }), /has both likes and stars/)
   assert.deepEqual(await sides.answers(), [{ likes: 1, stars: 2 }])
 })
@@ -125,7 +133,8 @@ test('a rename without a single meaning is refused', async () => {
     [`a: ${from('x')}, b: ${from('x')}`]: /a and b are both renamed from x/,
     [`a: ${from('b')}, b: crdt.set()`]: /a is renamed from b, which is still declared/,
     [`a: ${from('b')}, b: ''`]: /a is renamed from b, which is still declared/,
-    [`m: crdt.map({ a: ${from('a')} })`]: /m\.get\(…\)\.a is renamed from a, which is still declared/,
+    [`m: crdt.map({ a: ${from('a')} })`]:
+      /m\.get\(…\)\.a is renamed from a, which is still declared/,
     [`m: crdt.map(${from('x')})`]: /the entries of m have no name to change/,
     "a: crdt.renamed('x', '')": /a needs a type, as in crdt\.renamed\('x', crdt\.latest/,
     "a: crdt.renamed('x')": /needs the field's old name and its type/,
@@ -142,7 +151,8 @@ const tally = (name: string, type: string, more = '') =>
       show() { return [this.${name}, ...Object.keys(this)] }
     }`)
 
-const tallyAt = (node: TestNode) => node.object<{ add(n: number): void; show(): unknown }>('tally', 'one')
+const tallyAt = (node: TestNode) =>
+  node.object<{ add(n: number): void; show(): unknown }>('tally', 'one')
 
 test('an instance that has missed two renames of its class merges exactly', async () => {
   await using sides = await twoSides(undefined, { nodes: 3, n: 3 })
@@ -194,7 +204,10 @@ test('a class cannot rename a field that it still has, or replace one that its i
   await tallyAt(sides.left).add(1)
   await sides.network.advance('5s')
   const code = await tally('stars', stars)
-  assert.match(JSON.stringify(await classes.tryUpgrade('tally', { code })), /has both stars and likes/)
+  assert.match(
+    JSON.stringify(await classes.tryUpgrade('tally', { code })),
+    /has both stars and likes/
+  )
   assert.match(String((await classes.deploy('tally', { code })).warnings), /would replace a field/)
 })
 

@@ -28,7 +28,10 @@ export async function cross(
   { fields, before = '', left, right, more }: Crossing,
   options?: TestNetworkOptions
 ) {
-  await using sides = await twoSides(objectWith(fields, [...new Set([before, left, right])], more), options)
+  await using sides = await twoSides(
+    objectWith(fields, [...new Set([before, left, right])], more),
+    options
+  )
   await act(sides.left, before)
   await sides.split()
   await act(sides.left, left)

@@ -12,166 +12,186 @@ const TODO = 'this.x.set(1, { text: "buy", done: false, likes: 2, tags: new Set(
 const todo = (changes: object) =>
   new Map([[1, { text: 'buy', done: false, likes: 2, tags: new Set(['old']), ...changes }]])
 
-const CASES: Record<string, [fields: string, before: string, left: string, right: string, merged: unknown]> =
-  {
-    'equal increments both count': [COUNTER, '', 'this.x++', 'this.x++', 12],
-    'a counter goes up and down': [COUNTER, 'this.x += 5', 'this.x -= 20', 'this.x += 1', -4],
-    'assigning to a counter adds the difference': [COUNTER, '', 'this.x = 0', 'this.x += 3', 3],
-    'a sum that is too large stops at the limit': [
-      COUNTER,
-      '',
-      'this.x = 2 ** 52 + 9',
-      'this.x = 2 ** 52 + 9',
-      Number.MAX_SAFE_INTEGER
-    ],
-    'a removed element does not return': [SET, '', 'this.x.delete("a")', 'this.x.add("b")', new Set(['b'])],
-    'adding an element again beats its removal': [
-      SET,
-      '',
-      'this.x.add("a")',
-      'this.x.clear()',
-      new Set(['a'])
-    ],
-    'a new Set counts by its difference': [
-      SET,
-      '',
-      'this.x = new Set(["a", 1])',
-      'this.x.clear()',
-      new Set([1])
-    ],
-    'the latest assignment wins': ['x: crdt.latest([])', '', 'this.x.push(2)', 'this.x = [1]', [1]],
-    'it wins with the value that the field had': [
-      'x: crdt.latest("a")',
-      '',
-      'this.x = "b"',
-      'this.x = "a"',
-      'a'
-    ],
-    'it wins after comet.answer(this)': [
-      'x: crdt.latest(1)',
-      '',
-      'this.x = 2',
-      'comet.answer(this); this.x = 1',
-      1
-    ],
-    'deleting a field is an assignment': ['x: crdt.latest(1)', '', 'this.x = 2', 'delete this.x', undefined],
-    'a field without a type ignores the assignment of its own value': [
-      'x: 0, y: crdt.set()',
-      '',
-      'this.x = 2',
-      'this.x = 0; this.y.add(1)',
-      2
-    ],
-    'a large value without a type keeps its place in time': [
-      'x: "a".repeat(300), y: crdt.counter()',
-      '',
-      'this.x = "b".repeat(300)',
-      'this.y++',
-      'b'.repeat(300)
-    ],
-    'the maximum': ['x: crdt.max(0)', '', 'this.x = 9', 'this.x = 3', 9],
-    'the minimum, where null loses': ['x: crdt.min()', 'this.x = 7', 'this.x = 3', 'this.x = null', 3],
-    'the minimum of dates': [
-      'x: crdt.min()',
-      '',
-      'this.x = new Date(5)',
-      'this.x = new Date(6)',
-      new Date(5)
-    ],
-    'a maximum can be reset': ['x: crdt.max(0), y: 0', 'this.x = 9', 'this.x = 1', 'this.y = 1', 1],
-    'the fields of a plain object merge one by one': [
-      'x: { colour: crdt.latest(""), size: "" }',
-      '',
-      'this.x.colour = "blue"',
-      'this.x.size = "L"',
-      { colour: 'blue', size: 'L' }
-    ],
-    'a removed entry does not return': [
-      CART,
-      'this.x.set("a", 3)',
-      'this.x.clear()',
-      'this.x.set("b", 0)',
-      new Map([['b', 0]])
-    ],
-    'a counter is reset by removing its entry': [
-      CART,
-      'this.x.set("a", 10)',
-      'this.x.delete("a")',
-      'this.x.delete("a")',
-      new Map()
-    ],
-    'removing an entry and setting it again in one event is an assignment': [
-      CART,
-      'this.x.set("a", 10)',
-      'this.x.delete("a"); this.x.set("a", 11)',
-      'this.x.clear(); this.x.set("a", 10)',
-      new Map([['a', 11]])
-    ],
-    // The left side has counted the first three, so these two cases are the two results of Riak's anomaly.
-    'a removal undoes only the counts that it has seen': [
-      CART,
-      'this.x.set("a", 3)',
-      'this.x.clear()',
-      'this.x.set("a", 5)',
-      new Map([['a', 2]])
-    ],
-    'also if the same node has continued to count': [
-      CART,
-      'this.x.set("a", 3)',
-      'this.x.set("a", 5)',
-      'this.x.clear()',
-      new Map([['a', 2]])
-    ],
-    'setting an entry to its own value is a write': [
-      'x: crdt.map(crdt.latest(""))',
-      'this.x.set("a", "old")',
-      'this.x.set("a", "new")',
-      'this.x.set("a", "old")',
-      new Map([['a', 'old']])
-    ],
-    'the fields of an entry merge one by one': [
-      TODOS,
-      TODO,
-      'this.x.set(1, { ...this.x.get(1), text: "sell", likes: 3 })',
-      'const one = this.x.get(1); one.done = true; one.likes++; one.tags.add("new")',
-      todo({ text: 'sell', done: true, likes: 4, tags: new Set(['old', 'new']) })
-    ],
-    'assigning its own value to the field of an entry is a write': [
-      TODOS,
-      TODO,
-      'this.x.get(1).done = true',
-      'this.x.get(1).done = false',
-      todo({})
-    ],
-    'a write keeps a removed entry, with its latest fields': [
-      TODOS,
-      TODO,
-      'for (const one of this.x.values()) one.done = true',
-      'this.x.delete(1)',
-      todo({ done: true, likes: 0, tags: new Set() })
-    ],
-    'a removal inside an entry does not keep it': [
-      TODOS,
-      TODO,
-      'this.x.get(1).tags.clear()',
-      'this.x.delete(1)',
-      new Map()
-    ],
-    'the initial values of a new entry beat no assignment': [
-      'x: crdt.map({ colour: "", size: "" })',
-      '',
-      'this.x.set("ann", { colour: "blue", size: "" })',
-      'this.x.set("ann", { colour: "", size: "L" })',
-      new Map([['ann', { colour: 'blue', size: 'L' }]])
-    ],
-    'maps nest': [
-      'x: crdt.map(crdt.map(crdt.set()))',
-      'this.x.set("a", new Map([["b", new Set([1, 2])]]))',
-      'this.x.get("a").get("b").add(1)',
-      'this.x.delete("a")',
-      new Map([['a', new Map([['b', new Set([1])]])]])
-    ]
-  }
+const CASES: Record<
+  string,
+  [fields: string, before: string, left: string, right: string, merged: unknown]
+> = {
+  'equal increments both count': [COUNTER, '', 'this.x++', 'this.x++', 12],
+  'a counter goes up and down': [COUNTER, 'this.x += 5', 'this.x -= 20', 'this.x += 1', -4],
+  'assigning to a counter adds the difference': [COUNTER, '', 'this.x = 0', 'this.x += 3', 3],
+  'a sum that is too large stops at the limit': [
+    COUNTER,
+    '',
+    'this.x = 2 ** 52 + 9',
+    'this.x = 2 ** 52 + 9',
+    Number.MAX_SAFE_INTEGER
+  ],
+  'a removed element does not return': [
+    SET,
+    '',
+    'this.x.delete("a")',
+    'this.x.add("b")',
+    new Set(['b'])
+  ],
+  'adding an element again beats its removal': [
+    SET,
+    '',
+    'this.x.add("a")',
+    'this.x.clear()',
+    new Set(['a'])
+  ],
+  'a new Set counts by its difference': [
+    SET,
+    '',
+    'this.x = new Set(["a", 1])',
+    'this.x.clear()',
+    new Set([1])
+  ],
+  'the latest assignment wins': ['x: crdt.latest([])', '', 'this.x.push(2)', 'this.x = [1]', [1]],
+  'it wins with the value that the field had': [
+    'x: crdt.latest("a")',
+    '',
+    'this.x = "b"',
+    'this.x = "a"',
+    'a'
+  ],
+  'it wins after comet.answer(this)': [
+    'x: crdt.latest(1)',
+    '',
+    'this.x = 2',
+    'comet.answer(this); this.x = 1',
+    1
+  ],
+  'deleting a field is an assignment': [
+    'x: crdt.latest(1)',
+    '',
+    'this.x = 2',
+    'delete this.x',
+    undefined
+  ],
+  'a field without a type ignores the assignment of its own value': [
+    'x: 0, y: crdt.set()',
+    '',
+    'this.x = 2',
+    'this.x = 0; this.y.add(1)',
+    2
+  ],
+  'a large value without a type keeps its place in time': [
+    'x: "a".repeat(300), y: crdt.counter()',
+    '',
+    'this.x = "b".repeat(300)',
+    'this.y++',
+    'b'.repeat(300)
+  ],
+  'the maximum': ['x: crdt.max(0)', '', 'this.x = 9', 'this.x = 3', 9],
+  'the minimum, where null loses': [
+    'x: crdt.min()',
+    'this.x = 7',
+    'this.x = 3',
+    'this.x = null',
+    3
+  ],
+  'the minimum of dates': [
+    'x: crdt.min()',
+    '',
+    'this.x = new Date(5)',
+    'this.x = new Date(6)',
+    new Date(5)
+  ],
+  'a maximum can be reset': ['x: crdt.max(0), y: 0', 'this.x = 9', 'this.x = 1', 'this.y = 1', 1],
+  'the fields of a plain object merge one by one': [
+    'x: { colour: crdt.latest(""), size: "" }',
+    '',
+    'this.x.colour = "blue"',
+    'this.x.size = "L"',
+    { colour: 'blue', size: 'L' }
+  ],
+  'a removed entry does not return': [
+    CART,
+    'this.x.set("a", 3)',
+    'this.x.clear()',
+    'this.x.set("b", 0)',
+    new Map([['b', 0]])
+  ],
+  'a counter is reset by removing its entry': [
+    CART,
+    'this.x.set("a", 10)',
+    'this.x.delete("a")',
+    'this.x.delete("a")',
+    new Map()
+  ],
+  'removing an entry and setting it again in one event is an assignment': [
+    CART,
+    'this.x.set("a", 10)',
+    'this.x.delete("a"); this.x.set("a", 11)',
+    'this.x.clear(); this.x.set("a", 10)',
+    new Map([['a', 11]])
+  ],
+  // The left side has counted the first three, so these two cases are the two results of Riak's anomaly.
+  'a removal undoes only the counts that it has seen': [
+    CART,
+    'this.x.set("a", 3)',
+    'this.x.clear()',
+    'this.x.set("a", 5)',
+    new Map([['a', 2]])
+  ],
+  'also if the same node has continued to count': [
+    CART,
+    'this.x.set("a", 3)',
+    'this.x.set("a", 5)',
+    'this.x.clear()',
+    new Map([['a', 2]])
+  ],
+  'setting an entry to its own value is a write': [
+    'x: crdt.map(crdt.latest(""))',
+    'this.x.set("a", "old")',
+    'this.x.set("a", "new")',
+    'this.x.set("a", "old")',
+    new Map([['a', 'old']])
+  ],
+  'the fields of an entry merge one by one': [
+    TODOS,
+    TODO,
+    'this.x.set(1, { ...this.x.get(1), text: "sell", likes: 3 })',
+    'const one = this.x.get(1); one.done = true; one.likes++; one.tags.add("new")',
+    todo({ text: 'sell', done: true, likes: 4, tags: new Set(['old', 'new']) })
+  ],
+  'assigning its own value to the field of an entry is a write': [
+    TODOS,
+    TODO,
+    'this.x.get(1).done = true',
+    'this.x.get(1).done = false',
+    todo({})
+  ],
+  'a write keeps a removed entry, with its latest fields': [
+    TODOS,
+    TODO,
+    'for (const one of this.x.values()) one.done = true',
+    'this.x.delete(1)',
+    todo({ done: true, likes: 0, tags: new Set() })
+  ],
+  'a removal inside an entry does not keep it': [
+    TODOS,
+    TODO,
+    'this.x.get(1).tags.clear()',
+    'this.x.delete(1)',
+    new Map()
+  ],
+  'the initial values of a new entry beat no assignment': [
+    'x: crdt.map({ colour: "", size: "" })',
+    '',
+    'this.x.set("ann", { colour: "blue", size: "" })',
+    'this.x.set("ann", { colour: "", size: "L" })',
+    new Map([['ann', { colour: 'blue', size: 'L' }]])
+  ],
+  'maps nest': [
+    'x: crdt.map(crdt.map(crdt.set()))',
+    'this.x.set("a", new Map([["b", new Set([1, 2])]]))',
+    'this.x.get("a").get("b").add(1)',
+    'this.x.delete("a")',
+    new Map([['a', new Map([['b', new Set([1])]])]])
+  ]
+}
 
 for (const [name, [fields, before, left, right, merged]] of Object.entries(CASES))
   test(name, async () => {
@@ -255,7 +275,11 @@ test('a value that does not fit its type fails the event, and changes nothing', 
       return true
     })
   await assert.rejects(act(sides.left, 'crdt.counter()'), /declares a field/)
-  assert.deepEqual((await sides.left.get('k')).value, { count: -1, tags: new Set(), users: new Map() })
+  assert.deepEqual((await sides.left.get('k')).value, {
+    count: -1,
+    tags: new Set(),
+    users: new Map()
+  })
 })
 
 test('a wrong declaration is refused with its cause', async () => {
@@ -278,7 +302,9 @@ test('a wrong declaration is refused with its cause', async () => {
 
 test('after a merge has overflowed a counter, the object takes writes, and the counter can be set', async () => {
   const [add, tag, set] = ['this.count += n', 'this.tags.add(n)', 'this.count = n']
-  await using sides = await twoSides(objectWith('count: crdt.counter(), tags: crdt.set()', [add, tag, set]))
+  await using sides = await twoSides(
+    objectWith('count: crdt.counter(), tags: crdt.set()', [add, tag, set])
+  )
   await sides.split()
   for (const node of [sides.left, sides.right]) await act(node, add, Number.MIN_SAFE_INTEGER)
   await sides.heal()
@@ -303,6 +329,11 @@ test('a handler fails if it gives a Map or a Set a property, which would not be 
   const upgrading = objectWith(fields, [], `async onUpgrade() { await null; ${inMap} }`)
   await assert.rejects(left.deploy('k', { code: upgrading }), ofCart)
   const more = `onMerge() { ${inMap} }`
-  const siblings = await cross({ fields, left: 'this.cart.set(1, 1)', right: 'this.cart.set(2, 2)', more })
+  const siblings = await cross({
+    fields,
+    left: 'this.cart.set(1, 1)',
+    right: 'this.cart.set(2, 2)',
+    more
+  })
   assert.equal(siblings.length, 2)
 })

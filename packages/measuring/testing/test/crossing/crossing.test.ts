@@ -30,10 +30,34 @@ for (const extent of EXTENTS)
     }
 
 for (const extent of EXTENTS) {
-  testVariant(extent, { isClass: false, hasMerge: true, isOpen: true, hasOwner: true, hasJobs: true })
-  testVariant(extent, { isClass: true, hasMerge: true, isOpen: false, hasOwner: false, hasJobs: true })
-  testVariant(extent, { isClass: false, hasMerge: true, isOpen: true, hasOwner: true, hasCrdt: true })
-  testVariant(extent, { isClass: true, hasMerge: true, isOpen: false, hasOwner: false, hasCrdt: true })
+  testVariant(extent, {
+    isClass: false,
+    hasMerge: true,
+    isOpen: true,
+    hasOwner: true,
+    hasJobs: true
+  })
+  testVariant(extent, {
+    isClass: true,
+    hasMerge: true,
+    isOpen: false,
+    hasOwner: false,
+    hasJobs: true
+  })
+  testVariant(extent, {
+    isClass: false,
+    hasMerge: true,
+    isOpen: true,
+    hasOwner: true,
+    hasCrdt: true
+  })
+  testVariant(extent, {
+    isClass: true,
+    hasMerge: true,
+    isOpen: false,
+    hasOwner: false,
+    hasCrdt: true
+  })
   testVariant(extent, {
     isClass: false,
     hasMerge: true,
@@ -90,7 +114,10 @@ function testVariant(extent: (typeof EXTENTS)[number], variant: Variant): void {
 /** What these steps have given on one node. */
 type Alone = (steps: readonly Step[]) => Played
 
-async function onOneNode(variant: Variant, sequences: readonly (readonly Step[])[]): Promise<Alone> {
+async function onOneNode(
+  variant: Variant,
+  sequences: readonly (readonly Step[])[]
+): Promise<Alone> {
   const tagsOf = (steps: readonly Step[]): string => steps.map(({ tag }) => tag).join()
   const scripts = new Map(sequences.map((steps) => [tagsOf(steps), { steps }]))
   const all = await play(variant, 'one node', [...scripts.values()])
@@ -119,7 +146,9 @@ function areAccepted(steps: readonly Step[], alone: Alone): boolean {
 /** The upgrade moves a crdt field, so the sides may conflict. ../crdt/exactness.test.ts tests when they do. */
 function mayBeInexact(variant: Variant, steps: readonly Step[], alone: Alone): boolean {
   const reshapes = steps.some(({ operation }) => operation.name === 'reshape')
-  return reshapes && variant.hasCrdt === true && !hasOnMerge(variant) && haveBothChanged(steps, alone)
+  return (
+    reshapes && variant.hasCrdt === true && !hasOnMerge(variant) && haveBothChanged(steps, alone)
+  )
 }
 
 /** The steps were concurrent if each side has acknowledged its own, and shows their result and nothing else. */
@@ -135,13 +164,19 @@ function faultWhileApart({ steps, refusals, seen }: Played, alone: Alone): strin
   return undefined
 }
 
-function faultAfterwards(variant: Variant, { steps, seen }: Played, alone: Alone): string | undefined {
+function faultAfterwards(
+  variant: Variant,
+  { steps, seen }: Played,
+  alone: Alone
+): string | undefined {
   const moments = MOMENTS.filter((moment) => seen.has(moment))
   const effective = survivorsOf(steps) ?? steps
   const isUnmerged = effective === steps && !hasOnMerge(variant) && haveBothChanged(steps, alone)
   const expectedAt = (moment: Moment): Observation => {
     const serial = alone(effective).seen.get(moment)!
-    return exists(serial) && isUnmerged ? withoutOnMerge(variant, serial, sidesOf(steps, alone)) : serial
+    return exists(serial) && isUnmerged
+      ? withoutOnMerge(variant, serial, sidesOf(steps, alone))
+      : serial
   }
   for (const moment of moments) {
     const difference = differenceOf(seen.get(moment)!, expectedAt(moment))
@@ -165,18 +200,32 @@ function haveBothChanged(steps: readonly Step[], alone: Alone): boolean {
   const differsFrom = (some: readonly Step[]) => (side: Observation) =>
     !isDeepStrictEqual(side.state, alone(some).seen.get('after the healing')!.state)
   const sides = sidesOf(steps, alone)
-  return sides.every(exists) && sides.every(differsFrom([])) && sides.some(differsFrom(sharedSteps(steps)))
+  return (
+    sides.every(exists) &&
+    sides.every(differsFrom([])) &&
+    sides.some(differsFrom(sharedSteps(steps)))
+  )
 }
 
 /** The first exception. */
-function withoutOnMerge(variant: Variant, serial: Observation, sides: readonly Observation[]): Observation {
+function withoutOnMerge(
+  variant: Variant,
+  serial: Observation,
+  sides: readonly Observation[]
+): Observation {
   const minutesOf = ({ expiry }: Observation): number => Number.parseInt(expiry[0]!, 10)
   const { expiry, state } = sides.reduce((a, b) => (minutesOf(a) > minutesOf(b) ? a : b))
   if (variant.hasCrdt) {
     const lifetime = /"\d+m"/
-    return { ...serial, expiry, state: [serial.state[0]!.replace(lifetime, state[0]!.match(lifetime)![0])] }
+    return {
+      ...serial,
+      expiry,
+      state: [serial.state[0]!.replace(lifetime, state[0]!.match(lifetime)![0])]
+    }
   }
-  const siblings = variant.isClass ? UNANSWERED : { state: sides.flatMap((side) => side.state).sort() }
+  const siblings = variant.isClass
+    ? UNANSWERED
+    : { state: sides.flatMap((side) => side.state).sort() }
   return { ...serial, expiry, ...siblings }
 }
 

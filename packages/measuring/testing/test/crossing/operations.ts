@@ -31,7 +31,10 @@ export const FIRST_TIMERS = { deadline: 300 }
 
 const write = (name: string, send: Send): Operation => ({ name, kind: 'write', send })
 
-const deploying = (name: string, send: Send): Operation => ({ ...write(name, send), isDeploy: true })
+const deploying = (name: string, send: Send): Operation => ({
+  ...write(name, send),
+  isDeploy: true
+})
 
 const update = (name: string, change: (tag: string) => Change): Operation =>
   write(name, (subject, tag) => changeByPut(subject, change(tag)))
@@ -45,7 +48,11 @@ function deploy({ variant, node, key }: Subject, release: Release, options = {})
   })
 }
 
-const DELETE: Operation = { name: 'delete', kind: 'delete', send: ({ node, key }) => node.delete(key) }
+const DELETE: Operation = {
+  name: 'delete',
+  kind: 'delete',
+  send: ({ node, key }) => node.delete(key)
+}
 
 const OF_ALL: readonly Operation[] = [
   update('update', (mark) => ({ mark })),
@@ -66,7 +73,9 @@ const OF_ALL: readonly Operation[] = [
 /** None of these names a timer or a lifetime. The object begins with the job `first`. */
 const OF_JOBS: readonly Operation[] = [
   ...['soon', 'early', 'late', 'last'].map((job) => update(`open-${job}`, () => ({ mark: job }))),
-  ...['first', 'early', 'last'].map((job) => update(`close-${job}`, () => ({ mark: `done-${job}` }))),
+  ...['first', 'early', 'last'].map((job) =>
+    update(`close-${job}`, () => ({ mark: `done-${job}` }))
+  ),
   write('get', (subject, mark) => changeByGet(subject, { mark })),
   { name: 'tick', kind: 'tick', isOnBothSides: false },
   DELETE
@@ -90,9 +99,17 @@ const OF_CLASSES: readonly Operation[] = [
   { name: 'reshape', kind: 'class deploy', release: 3, isDeploy: true, isNearOnly: true }
 ]
 
-export function operationsOf({ isClass, hasOwner, hasJobs, isOpen }: Variant): readonly Operation[] {
+export function operationsOf({
+  isClass,
+  hasOwner,
+  hasJobs,
+  isOpen
+}: Variant): readonly Operation[] {
   const common = hasJobs ? OF_JOBS : OF_ALL
   if (isClass) return [...common, ...OF_CLASSES]
   if (hasOwner) return [...common, ...OF_OBJECTS, ...OF_OWNERS]
-  return [...common, ...OF_OBJECTS.map((one): Operation => (isOpen ? { ...one, isNearOnly: true } : one))]
+  return [
+    ...common,
+    ...OF_OBJECTS.map((one): Operation => (isOpen ? { ...one, isNearOnly: true } : one))
+  ]
 }

@@ -35,7 +35,11 @@ const PARTITION_AT = 20
 /** The last home runs a tick 20 seconds late at most. */
 const STEPS_AT = [40, 70, 100]
 const HEALING_AT = 130
-const LOOKS_AT = { 'after the healing': 160, 'after the timers': 420, 'after the first lifetime': 840 }
+const LOOKS_AT = {
+  'after the healing': 160,
+  'after the timers': 420,
+  'after the first lifetime': 840
+}
 
 export type Moment = keyof typeof LOOKS_AT
 export const MOMENTS = Object.keys(LOOKS_AT) as Moment[]
@@ -70,12 +74,24 @@ export async function play(
     story: false
   })
   const { nodes } = network
-  const sides: Sides = { near: nodes.slice(0, 2), far: setting === 'partition' ? nodes.slice(2) : nodes }
+  const sides: Sides = {
+    near: nodes.slice(0, 2),
+    far: setting === 'partition' ? nodes.slice(2) : nodes
+  }
   const all = scripts.map(
-    (script, at): Played => ({ ...script, key: `${classOf(script)}/${at}`, refusals: [], seen: new Map() })
+    (script, at): Played => ({
+      ...script,
+      key: `${classOf(script)}/${at}`,
+      refusals: [],
+      seen: new Map()
+    })
   )
   const classes = new Map(variant.isClass ? scripts.map((script) => [classOf(script), script]) : [])
-  const subjectOf = ({ key }: Played, side: Side): Subject => ({ variant, node: sides[side][0]!, key })
+  const subjectOf = ({ key }: Played, side: Side): Subject => ({
+    variant,
+    node: sides[side][0]!,
+    key
+  })
   const advanceTo = (second: number) => network.advance(START + 1_000 * second - network.time)
 
   for (const name of classes.keys()) await deployClass(variant, nodes[0]!, name, 1)
@@ -93,7 +109,8 @@ export async function play(
     })
     for (const [name, { steps }] of classes) {
       const operation = steps[at]?.operation
-      if (operation?.kind === 'class deploy') await deployClass(variant, nodes[0]!, name, operation.release)
+      if (operation?.kind === 'class deploy')
+        await deployClass(variant, nodes[0]!, name, operation.release)
     }
   }
 
@@ -144,6 +161,10 @@ async function send({ operation, tag }: Step, subject: Subject): Promise<string[
 /** Few enough requests that no node is busy. */
 const BATCH = 50
 
-async function inBatches(all: readonly Played[], act: (one: Played) => Promise<unknown>): Promise<void> {
-  for (let at = 0; at < all.length; at += BATCH) await Promise.all(all.slice(at, at + BATCH).map(act))
+async function inBatches(
+  all: readonly Played[],
+  act: (one: Played) => Promise<unknown>
+): Promise<void> {
+  for (let at = 0; at < all.length; at += BATCH)
+    await Promise.all(all.slice(at, at + BATCH).map(act))
 }

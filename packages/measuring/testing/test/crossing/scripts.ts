@@ -27,7 +27,11 @@ export function groupsOf(operations: readonly Operation[], prng: Prng): Steps[] 
 
 /** One side deploys and then deletes, while the other does something else. A sample of triples would rarely have these. */
 export function deletionsAfterDeploys(operations: readonly Operation[]): Script[] {
-  const stepOf = (operation: Operation, side: Side): Step => ({ operation, tag: operation.name, side })
+  const stepOf = (operation: Operation, side: Side): Step => ({
+    operation,
+    tag: operation.name,
+    side
+  })
   const deletion = operations.find(({ kind }) => kind === 'delete')!
   const others = operations.filter((one) => !one.isDeploy && one !== deletion)
   return operations
@@ -42,13 +46,17 @@ export function deletionsAfterDeploys(operations: readonly Operation[]): Script[
 
 export function ordersOf(steps: Steps): Steps[] {
   if (steps.length === 0) return [[]]
-  return steps.flatMap((first, at) => ordersOf(steps.toSpliced(at, 1)).map((rest) => [first, ...rest]))
+  return steps.flatMap((first, at) =>
+    ordersOf(steps.toSpliced(at, 1)).map((rest) => [first, ...rest])
+  )
 }
 
 function assignmentsOf([first, ...rest]: Steps): Steps[] {
   if (first === undefined) return [[]]
   const sides = first.operation.isNearOnly ? (['near'] as const) : SIDES
-  return sides.flatMap((side) => assignmentsOf(rest).map((others) => [{ ...first, side }, ...others]))
+  return sides.flatMap((side) =>
+    assignmentsOf(rest).map((others) => [{ ...first, side }, ...others])
+  )
 }
 
 /** All ways in which a pair can cross, or some of those of a triple. One further script leaves the object unread. */

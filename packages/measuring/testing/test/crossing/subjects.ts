@@ -216,7 +216,9 @@ export async function observe(subject: Subject): Promise<Observation> {
   const timers = live.flatMap((version) => version.timers ?? [])
   return {
     ...(answers === undefined ? UNANSWERED : partsOf(answers)),
-    owner: distinct(live.map(({ ownedBy, handedTo }) => `${nameOf(ownedBy)} to ${nameOf(handedTo)}`)),
+    owner: distinct(
+      live.map(({ ownedBy, handedTo }) => `${nameOf(ownedBy)} to ${nameOf(handedTo)}`)
+    ),
     timers: distinct(timers.map(({ name, due }) => `${name}@${secondOf(due)}`)),
     expiry: distinct(live.map(({ expiresAt }) => expiryOf(expiresAt))),
     copies: [String(quorum.n)]
@@ -226,7 +228,9 @@ export async function observe(subject: Subject): Promise<Observation> {
 function partsOf(answers: readonly Answer[]): Pick<Observation, keyof typeof UNANSWERED> {
   return {
     state: answers
-      .map(({ marks, replication: { lifetime, n } }) => [...marks, JSON.stringify(lifetime), n].join(' '))
+      .map(({ marks, replication: { lifetime, n } }) =>
+        [...marks, JSON.stringify(lifetime), n].join(' ')
+      )
       .sort(),
     code: distinct(answers.map(({ release, fields }) => `v${release} with ${fields}`)),
     alarms: distinct(answers.flatMap(({ alarms }) => alarms.map(markRepetition)))

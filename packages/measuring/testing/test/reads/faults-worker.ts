@@ -7,7 +7,9 @@ if (workerData) plant(workerData.fault)
 
 const { runReads } = await import('./faults.ts')
 
-async function firstFailure([first = 1, last = first]: readonly number[]): Promise<string | undefined> {
+async function firstFailure([first = 1, last = first]: readonly number[]): Promise<
+  string | undefined
+> {
   for (let seed = first; seed <= last; seed++) {
     try {
       await runReads(seed)

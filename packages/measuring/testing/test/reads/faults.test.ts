@@ -12,7 +12,10 @@ const TELLING_SEEDS = [1, 4]
 
 for (const seed of [1, 2, 3, 4, 5, 6])
   test(
-    forReleaseIf(!TELLING_SEEDS.includes(seed), `reads keep their promises under the faults of seed ${seed}`),
+    forReleaseIf(
+      !TELLING_SEEDS.includes(seed),
+      `reads keep their promises under the faults of seed ${seed}`
+    ),
     () => runReads(seed)
   )
 
@@ -22,7 +25,8 @@ const PLANTED = [
     what: 'reuses the response to a read for half a second',
     file: 'interfaces/cores/src/ordered.ts',
     find: 'read.id, response, now())',
-    replace: 'read.id, ((this.kept ??= {})[read.key + Math.floor(now() / 500)] ??= response), now())',
+    replace:
+      'read.id, ((this.kept ??= {})[read.key + Math.floor(now() / 500)] ??= response), now())',
     caught: /a stale read/,
     seed: 1
   },

@@ -40,7 +40,8 @@ export async function runReads(seed: number): Promise<void> {
 
   const act = (node = prng.pick(network.nodes)): void => {
     const [own, other, begun] = [prng.pick(CELLS), prng.pick(CELLS), ++position]
-    const saw = (cell: string, draw: Draw) => sightings.push({ cell, draw, begun, ended: ++position })
+    const saw = (cell: string, draw: Draw) =>
+      sightings.push({ cell, draw, begun, ended: ++position })
     const draw = async (): Promise<void> => {
       const { drawn, seen } = await cellAt(node, own).draw(`call ${begun}`, other)
       saw(other, seen)
@@ -73,7 +74,12 @@ export async function runReads(seed: number): Promise<void> {
       .catch(() => ({ coordinator: '' }))
     const victim = network.nodes.find(({ id }) => id === coordinator) ?? prng.pick(network.nodes)
     // The first node keeps its watch.
-    const fault = prng.pick(['partition', 'pause', 'loss', victim === first ? 'partition' : 'crash'])
+    const fault = prng.pick([
+      'partition',
+      'pause',
+      'loss',
+      victim === first ? 'partition' : 'crash'
+    ])
     const ms = prng.pick([1_000, 3_000, 6_000])
     for (let burst = 0; burst < 4; burst++) act()
     await network.advance(1 + prng.below(30))
@@ -112,7 +118,10 @@ export async function runReads(seed: number): Promise<void> {
 }
 
 /** A counter only grows, so its history is linearizable if each value was committed and none is below one that had been answered. */
-function checkSightings(sightings: readonly Sighting[], namesOf: (cell: string) => readonly string[]): void {
+function checkSightings(
+  sightings: readonly Sighting[],
+  namesOf: (cell: string) => readonly string[]
+): void {
   for (const { cell, draw, begun } of sightings) {
     const { number, name } = draw
     assert.equal(
@@ -120,7 +129,12 @@ function checkSightings(sightings: readonly Sighting[], namesOf: (cell: string) 
       name,
       `${cell} has shown ${number}, which was never committed`
     )
-    const later = sightings.find((one) => one.cell === cell && one.ended < begun && one.draw.number > number)
-    assert.ok(!later, `a stale read of ${cell}: ${number}, although ${later?.draw.number} had been answered`)
+    const later = sightings.find(
+      (one) => one.cell === cell && one.ended < begun && one.draw.number > number
+    )
+    assert.ok(
+      !later,
+      `a stale read of ${cell}: ${number}, although ${later?.draw.number} had been answered`
+    )
   }
 }

@@ -21,7 +21,10 @@ test('a call is a transaction across its read', async () => {
   const timers = async () => (await b.ordered.inspect('project/p')).versions[0]?.timers?.length ?? 0
 
   assert.deepEqual(await project().state(), UNCHANGED)
-  await assert.rejects(project('eve').add('refused'), { code: 'FORBIDDEN', message: 'only for members' })
+  await assert.rejects(project('eve').add('refused'), {
+    code: 'FORBIDDEN',
+    message: 'only for members'
+  })
   assert.deepEqual([await project().state(), await timers()], [UNCHANGED, 0])
 
   const calls = [
@@ -66,7 +69,10 @@ test('what is read sees its reader and no user, and gets arguments as a call doe
   assert.deepEqual(await project().read('org', 'acme', 'secret'), { object: 'project/p' })
   await assert.rejects(org().secret(), { code: 'METHOD_UNKNOWN' })
   const args = [new Date(5), undefined, new Set([1]), { $undefined: true }]
-  assert.deepEqual(await project().read('org', 'acme', 'echo', ...args), args.with(1, 'undefined' as never))
+  assert.deepEqual(
+    await project().read('org', 'acme', 'echo', ...args),
+    args.with(1, 'undefined' as never)
+  )
 
   assert.equal(await project().read('org', 'unused', 'isMember', 'ann'), false)
   assert.deepEqual((await a.ordered.inspect('org/unused')).versions, [])
@@ -78,7 +84,8 @@ test('a read sees each instance with the version that it should have', async () 
   await using world = await start()
   const { project, a } = world
   const ids = Array.from({ length: 12 }, (_, at) => `c${at}`)
-  const all = (method: string) => Promise.all(ids.map((id) => project().peek('counter', id, method)))
+  const all = (method: string) =>
+    Promise.all(ids.map((id) => project().peek('counter', id, method)))
   await a.classes.deploy('counter', { code: await counterCode(1) })
   for (const id of ids) await a.classes.call('counter', id, 'add')
   await a.classes.deploy('counter', {
@@ -96,7 +103,11 @@ test('a read sees each instance with the version that it should have', async () 
 test('instances that read each other or themselves do not wait for each other', async () => {
   await using world = await start({ latencyMs: 5 })
   const { network, project } = world
-  assert.deepEqual(await project().read('project', 'p', 'state'), UNCHANGED, 'the state before its own call')
+  assert.deepEqual(
+    await project().read('project', 'p', 'state'),
+    UNCHANGED,
+    'the state before its own call'
+  )
   for (const length of [1, 2, 5]) {
     const since = network.now
     const ring = Array.from({ length: 4 * length }, (_, at) =>
@@ -121,7 +132,11 @@ test('a bad read fails its call with a clear error, and nothing changes', async 
       'ARGUMENTS_INVALID',
       /^reading check of org\/acme.*check\(user/
     ],
-    [() => p.read('org', 'acme', 'absent'), 'METHOD_UNKNOWN', /^reading absent.*no public method absent/],
+    [
+      () => p.read('org', 'acme', 'absent'),
+      'METHOD_UNKNOWN',
+      /^reading absent.*no public method absent/
+    ],
     [() => p.read('Org', 'acme', 'isMember'), 'CLASS_UNKNOWN', /but there is org/],
     [() => p.read('org', '', 'isMember'), 'KEY_INVALID', /not empty/],
     [() => p.read('merging', 'a', 'read'), 'READ_UNSUPPORTED', /always-writable/],
@@ -188,7 +203,11 @@ test('an async method or function of the author is a promise too', async () => {
     `import { comet } from 'halley-dht/object'
     export default { async ok() { return false }, onGet() { if (this.ok()) return comet.key } }`
   ])
-    await assert.rejects(classCode(source), { code: 'CODE_INVALID', message: /is a promise/ }, source)
+    await assert.rejects(
+      classCode(source),
+      { code: 'CODE_INVALID', message: /is a promise/ },
+      source
+    )
   await classCode(`const other = { ok() { return true }, run() { return this.ok() ? 1 : 0 } }
     export default class { async ok() { return other.run() } }`)
 })
@@ -223,7 +242,10 @@ test('only the methods of an ordered class in a private cluster can read', async
   await assert.rejects(classes.call('merging', 'a', 'ask'), unsupported(/ordered class/))
 
   await using open = await start({ open: true })
-  assert.match(String((await open.a.classes.deploy('reader', { code })).warnings), /open network; reading/)
+  assert.match(
+    String((await open.a.classes.deploy('reader', { code })).warnings),
+    /open network; reading/
+  )
   await assert.rejects(open.a.classes.call('reader', 'a', 'ask'), unsupported(/private cluster/))
   await assert.rejects(open.queries().inOrg('acme'), unsupported(/private cluster/))
 })
@@ -233,12 +255,20 @@ test('only a bundle that takes them from comet gets the reads, so earlier ones k
     classCode(`import { comet as host } from 'halley-dht/object'
     const z = { object: (shape: unknown) => shape }
     export default class Any { run() { ${body} } }`)
-  const bodies = ['const { object } = host; object()', 'const c = host; c.queries()', 'z.object({})']
+  const bodies = [
+    'const { object } = host; object()',
+    'const c = host; c.queries()',
+    'z.object({})'
+  ]
   assert.deepEqual((await Promise.all(bodies.map(withBody))).map(hasReads), [true, true, false])
 
   await using world = await start()
-  const code = await withBody('try { host.object("org", "a") } catch { return typeof host.queries }')
-  await world.a.classes.deploy('earlier', { code: code.replace(/^\/\/ halley globals: reads$/m, '') })
+  const code = await withBody(
+    'try { host.object("org", "a") } catch { return typeof host.queries }'
+  )
+  await world.a.classes.deploy('earlier', {
+    code: code.replace(/^\/\/ halley globals: reads$/m, '')
+  })
   assert.equal((await world.a.classes.call('earlier', 'a', 'run')).value, 'undefined')
   assert.ok(hasReads(CODE.project))
 })
@@ -246,7 +276,10 @@ test('only a bundle that takes them from comet gets the reads, so earlier ones k
 test('an instance that is out of reach fails its readers, and messages and timers wait for it', async () => {
   await using world = await startWithLoneOrg()
   const { network, project, queries, home, id, a } = world
-  const unreachable = { code: 'INSTANCE_UNREACHABLE', message: new RegExp(`^org/${id} could not be read`) }
+  const unreachable = {
+    code: 'INSTANCE_UNREACHABLE',
+    message: new RegExp(`^org/${id} could not be read`)
+  }
   home.crash()
   const since = network.now
   const calls = Array.from({ length: 5 }, () => project().caught('org', id, 'isMember', 'ann'))
@@ -264,7 +297,9 @@ test('an instance that is out of reach fails its readers, and messages and timer
 
 test('of rivals for a unique key that read each other, one gets it, and none sees a refused claim', async () => {
   await using world = await start()
-  await world.a.classes.deploy('account', { code: await readObject(`${import.meta.dirname}/account.ts`) })
+  await world.a.classes.deploy('account', {
+    code: await readObject(`${import.meta.dirname}/account.ts`)
+  })
   const ids = ['x', 'y', 'z']
   const account = (id: string) => world.b.object<Account>('account', id)
   const rivalOf = (at: number) => (at + 1) % ids.length

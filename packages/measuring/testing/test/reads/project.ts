@@ -102,7 +102,12 @@ export default class Project extends Room<{ added: string }> {
   }
 
   state() {
-    return { count: this.count, notes: this.notes, rows: tasks.count(), cached: this.#cache().length }
+    return {
+      count: this.count,
+      notes: this.notes,
+      rows: tasks.count(),
+      cached: this.#cache().length
+    }
   }
 
   /** Changes the instance, and then reads anything. */
@@ -134,7 +139,8 @@ export default class Project extends Room<{ added: string }> {
   async many(times: number, isSequential: boolean) {
     this.count++
     const read = (at: number) => comet.object<Org>('org', `o${at}`).isMember('ann')
-    if (!isSequential) return (await Promise.all(Array.from({ length: times }, (_, at) => read(at)))).length
+    if (!isSequential)
+      return (await Promise.all(Array.from({ length: times }, (_, at) => read(at)))).length
     for (let at = 0; at < times; at++) await read(at)
     return times
   }

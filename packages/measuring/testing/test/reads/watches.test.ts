@@ -40,7 +40,11 @@ test('a removed member loses the result within a second, and gets it back when a
   await org().add('bob')
   await project().move('other')
   await project().move('acme')
-  const [list, inOrg, mine] = [project().list.watch(), queries().inOrg.watch('acme'), queries().mine.watch()]
+  const [list, inOrg, mine] = [
+    project().list.watch(),
+    queries().inOrg.watch('acme'),
+    queries().mine.watch()
+  ]
   const bobs = queries('bob').inOrg.watch('acme')
   const all = () => Promise.all([next(list), next(inOrg), next(mine)])
   assert.deepEqual([await all(), await next(bobs)], [[[], ['p'], ['p']], ['p']])
@@ -94,7 +98,8 @@ test('the watchers of one instance wait for their reads together, and calls keep
   const watches = users.map((user) => project(user).list.watch())
   await Promise.all(watches.map((watch) => watch.next()))
   await project().add('a')
-  for (const list of await Promise.all(watches.map(next))) assert.deepEqual(list, ['1 before a', '1 past a'])
+  for (const list of await Promise.all(watches.map(next)))
+    assert.deepEqual(list, ['1 before a', '1 past a'])
 })
 
 test('a watch outlasts a bad deploy of the class that it reads', async () => {

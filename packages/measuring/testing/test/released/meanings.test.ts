@@ -9,7 +9,9 @@ import { counterCode } from '../../../../../test/support/class-code.ts'
 import { createTestNetwork } from '../../src/index.ts'
 import { type Bundles, bundlesBy, RECORDING } from './meanings.ts'
 
-const [OF_04, OF_05]: [Bundles, Bundles] = JSON.parse(gunzipSync(readFileSync(RECORDING)).toString())
+const [OF_04, OF_05]: [Bundles, Bundles] = JSON.parse(
+  gunzipSync(readFileSync(RECORDING)).toString()
+)
 const CURRENT = await bundlesBy(readObject)
 const ROUNDS = await counterCode(1)
 

@@ -32,7 +32,9 @@ export async function bundlesBy(read: typeof readObject): Promise<Bundles> {
     TABLE,
     postWith(''),
     postWith("onUpgrade() { if (this.rank++ === 1) throw new Error('no') }"),
-    postWith("note = ''; onUpgrade() { if (this.rank < 3) throw new Error('no'); this.note = 'new' }")
+    postWith(
+      "note = ''; onUpgrade() { if (this.rank < 3) throw new Error('no'); this.note = 'new' }"
+    )
   ]
   const [table = '', post = '', failingPost = '', failingElsewhere = ''] = await compile(read, {
     versions,
@@ -45,7 +47,9 @@ if (process.argv[1] === import.meta.filename) {
   const recorded: Bundles[] = []
   for (const checkout of process.argv.slice(2))
     recorded.push(
-      await bundlesBy((await import(pathToFileURL(join(checkout, 'dist/object.js')).href)).readObject)
+      await bundlesBy(
+        (await import(pathToFileURL(join(checkout, 'dist/object.js')).href)).readObject
+      )
     )
   writeFileSync(RECORDING, gzipSync(JSON.stringify(recorded)))
 }

@@ -34,7 +34,10 @@ async function record(hash: string, source: string): Promise<string> {
 /** A stored bundle as if its file had named its rules. Otherwise only an import brings it into a cluster. */
 export function withNamedRules(code: string): string {
   const name = nameOf(declaredRules(code))
-  return code.replace(/(?<=\.define\(.*,)\w+_exports(?=\))/, (exported) => `{...${exported},rules:'${name}'}`)
+  return code.replace(
+    /(?<=\.define\(.*,)\w+_exports(?=\))/,
+    (exported) => `{...${exported},rules:'${name}'}`
+  )
 }
 
 /** A compiler for this revision. It adds `export const rules` to the first line of the source. */

@@ -27,7 +27,13 @@ const INVALID = { failed: 'VALUE_INVALID' }
 
 /** Those releases dropped the private fields of instances. Such calls now fail, and change nothing. */
 const WITH_PRIVATE_FIELDS: Record<string, unknown[]> = {
-  'stores-instances': [INVALID, INVALID, INVALID, INVALID, { lines: [], links: { home: 'http://a/' } }],
+  'stores-instances': [
+    INVALID,
+    INVALID,
+    INVALID,
+    INVALID,
+    { lines: [], links: { home: 'http://a/' } }
+  ],
   'object-stores-instances': [INVALID],
   'uses-all-actions': [INVALID, {}],
   'many-instances': [INVALID]
@@ -56,7 +62,10 @@ test('a bundle of 0.2.0 can empty a field, and refill it from the previous state
 
 test('the log warns of what a later rule would have refused', () => {
   const logOf = (name: string) => JSON.stringify(first.network.ordered.logs(`${name}/one`))
-  assert.match(logOf('upgrade-omits-field'), /warning: onUpgrade returned an object without the field draft/)
+  assert.match(
+    logOf('upgrade-omits-field'),
+    /warning: onUpgrade returned an object without the field draft/
+  )
   const latest = releases.at(-1)!
   assert.match(
     JSON.stringify(latest.network.logs('ignores-a-failed-host-call/one')),

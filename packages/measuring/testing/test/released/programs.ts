@@ -101,7 +101,9 @@ export const PROGRAMS: Record<string, Program> = {
     calls: [['edition'], ['draft'], ['write', 'Ann', 'Dear Bob'], ['show']]
   },
   'put-omits-field': {
-    versions: [classOf(`lowest = Infinity; setup = [1]; onPut() { return { lowest: this.setup[0] } }`)],
+    versions: [
+      classOf(`lowest = Infinity; setup = [1]; onPut() { return { lowest: this.setup[0] } }`)
+    ],
     calls: [['show']]
   },
   'stores-instances': {
@@ -154,7 +156,9 @@ export const PROGRAMS: Record<string, Program> = {
   },
   'ignores-a-rejection': {
     versions: [
-      classOf(`n = 0; async #audit() { throw new Error('no') } add() { this.#audit(); return ++this.n }`)
+      classOf(
+        `n = 0; async #audit() { throw new Error('no') } add() { this.#audit(); return ++this.n }`
+      )
     ],
     calls: [['add'], ['show']]
   },
@@ -231,7 +235,9 @@ export const PROGRAMS: Record<string, Program> = {
     ]
   },
   'looks-for-globals': {
-    versions: [classOf(`look() { return [typeof fetch, typeof setTimeout, typeof process, typeof window] }`)],
+    versions: [
+      classOf(`look() { return [typeof fetch, typeof setTimeout, typeof process, typeof window] }`)
+    ],
     calls: [['look']]
   },
   'looks-for-its-file': {
@@ -258,7 +264,10 @@ export const PROGRAMS: Record<string, Program> = {
   },
   'uses-all-actions': {
     versions: [
-      classOf(`post() { for (let n = 0; n < 64; n++) comet.log(n); this.line = new Line('tea', 1) }`, LINE)
+      classOf(
+        `post() { for (let n = 0; n < 64; n++) comet.log(n); this.line = new Line('tea', 1) }`,
+        LINE
+      )
     ],
     calls: [['post'], ['show']]
   },

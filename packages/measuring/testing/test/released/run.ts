@@ -15,7 +15,10 @@ import { PROGRAMS, type Program } from './programs.ts'
 
 export type Recording = Record<string, { readonly bundles: string[]; readonly results: unknown[] }>
 
-export async function compile(read: typeof readObject, { versions, files }: Program): Promise<string[]> {
+export async function compile(
+  read: typeof readObject,
+  { versions, files }: Program
+): Promise<string[]> {
   const folder = mkdtempSync(join(tmpdir(), 'halley-released-'))
   try {
     for (const [name, text] of Object.entries(files ?? {})) {
@@ -36,7 +39,14 @@ export async function compile(read: typeof readObject, { versions, files }: Prog
 export async function start(create: typeof createTestNetwork) {
   const results: unknown[] = []
   const receive = ({ body }: { body?: unknown }) => void results.push({ webhook: body })
-  const network = await create({ nodes: 1, n: 1, r: 1, w: 1, story: false, webhooks: { out: { receive } } })
+  const network = await create({
+    nodes: 1,
+    n: 1,
+    r: 1,
+    w: 1,
+    story: false,
+    webhooks: { out: { receive } }
+  })
   const node = network.nodes[0]!
   /** The results and error codes of the calls, and the bodies of the webhooks. */
   const run = async (name: string, bundles: readonly string[]): Promise<unknown[]> => {

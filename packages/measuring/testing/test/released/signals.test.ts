@@ -7,10 +7,16 @@ import { readObject } from '@halley/aso'
 import { createTestNetwork } from '../../src/index.ts'
 import { bundleBy, endingsOf, RECORDING, type Recorded } from './signals.ts'
 
-const [OF_05, OF_06]: [Recorded, Recorded] = JSON.parse(gunzipSync(readFileSync(RECORDING)).toString())
+const [OF_05, OF_06]: [Recorded, Recorded] = JSON.parse(
+  gunzipSync(readFileSync(RECORDING)).toString()
+)
 const CURRENT = { code: await bundleBy(readObject), endings: OF_06.endings }
 
-for (const [release, { code, endings }] of Object.entries({ '0.5.0': OF_05, '0.6.0': OF_06, today: CURRENT }))
+for (const [release, { code, endings }] of Object.entries({
+  '0.5.0': OF_05,
+  '0.6.0': OF_06,
+  today: CURRENT
+}))
   test(`the runs of a bundle of ${release} end as they did in its release`, async () => {
     assert.deepEqual(await endingsOf(createTestNetwork, code), endings)
   })

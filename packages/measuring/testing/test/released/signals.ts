@@ -14,7 +14,8 @@ import { compile } from './run.ts'
 const BODIES = {
   copiesAborted: `let stop = false; signal.addEventListener('abort', () => { stop = signal.aborted })
     for (let n = 0; n < 3 && !stop; n++) await post()`,
-  readsInVain: "signal.addEventListener('abort', () => signal.aborted); await post(); return 'done'",
+  readsInVain:
+    "signal.addEventListener('abort', () => signal.aborted); await post(); return 'done'",
   setsFlag: 'let stop = false; signal.onabort = () => { stop = true }; await post(); return stop',
   readsAborted: 'await post(); return signal.aborted',
   readsReason: 'await post(); return signal.reason.code',
@@ -36,7 +37,8 @@ const BODIES = {
     target.addEventListener('a', () => seen.push('heard'), { signal: own.signal })
     own.abort(); target.dispatchEvent(new Event('a')); return seen`,
   shape: 'return [JSON.stringify(own.signal), String(own.signal)]',
-  noTimeout: 'const late = AbortSignal.timeout(undefined); await comet.sleep(1); return late.aborted',
+  noTimeout:
+    'const late = AbortSignal.timeout(undefined); await comet.sleep(1); return late.aborted',
   disposer: `const stack = new AsyncDisposableStack()
     stack.use({ [Symbol.dispose]: () => comet.sleep(1).then(() => seen.push('awaited')) })
     await stack.disposeAsync(); return seen`
@@ -96,7 +98,10 @@ if (process.argv[1] === import.meta.filename) {
   for (const checkout of process.argv.slice(2)) {
     const load = (name: string) => import(pathToFileURL(join(checkout, `dist/${name}.js`)).href)
     const code = await bundleBy((await load('object')).readObject)
-    recorded.push({ code, endings: await endingsOf((await load('testing')).createTestNetwork, code) })
+    recorded.push({
+      code,
+      endings: await endingsOf((await load('testing')).createTestNetwork, code)
+    })
   }
   writeFileSync(RECORDING, gzipSync(JSON.stringify(recorded)))
 }

@@ -120,13 +120,17 @@ test('cleanup runs, whatever the run was waiting for', async (t) => {
     child: "await comet.workflow('flow', 'timers').result()",
     request: "await fetch('https://out.test/hangs')",
     stream: 'for await (const part of new ReadableStream({ pull: () => delay(1e9) })) part',
-    generator: "for await (const one of (async function* () { yield await comet.receive('a') })()) one",
+    generator:
+      "for await (const one of (async function* () { yield await comet.receive('a') })()) one",
     branches: "await Promise.all([delay(1e9), comet.sleep('1d'), Promise.withResolvers().promise])",
     swallowed: "for (;;) try { await comet.receive('a') } catch {}",
     backoff: "for (;;) try { await log.refuse() } catch { await comet.sleep('1d') }"
   }
   const pieces = Object.fromEntries(
-    Object.entries(waits).map(([id, wait]) => [id, `try { ${wait} } finally { await log.add('released') }`])
+    Object.entries(waits).map(([id, wait]) => [
+      id,
+      `try { ${wait} } finally { await log.add('released') }`
+    ])
   )
   assert.deepEqual(await linesAfterCancel(t, pieces), each(waits, 'released'))
 })
@@ -213,7 +217,8 @@ test('cleanup sleeps between its steps, and a backoff of new work ends at once',
     const retry = async () => { for (;;) try { return await refund() } catch { await comet.sleep(900) } }
     const again = async () => { try { await refund() } catch { await comet.sleep(900); return again() } }
     const backOff = async (round) => { const ms = round * 60_000; await comet.sleep(ms) }`
-  const cancelled = (cleanup: string) => `${helpers}; try { await comet.receive('a') } finally { ${cleanup} }`
+  const cancelled = (cleanup: string) =>
+    `${helpers}; try { await comet.receive('a') } finally { ${cleanup} }`
   const sleeping = {
     loop: cancelled('await retry()'),
     recursion: cancelled('await again()'),
@@ -274,7 +279,9 @@ test('cleanup that is cut short or throws is shown, and an error that it passes 
 test('cleanup may repeat an interrupted request, but only under its key', async (t) => {
   const keys: (string | null)[] = []
   const answer = ({ headers }: Request) =>
-    keys.push(headers.get('idempotency-key')) === 1 ? new Promise<Response>(() => {}) : new Response('booked')
+    keys.push(headers.get('idempotency-key')) === 1
+      ? new Promise<Response>(() => {})
+      : new Response('booked')
   const { network, run, lines } = await startFlow(
     t,
     `const book = (headers) => fetch('https://out.test', { method: 'POST', headers }).then((response) => response.text())
@@ -291,8 +298,14 @@ test('cleanup may repeat an interrupted request, but only under its key', async 
   await network.advance('6s')
   assert.deepEqual(await lines(), ['RUN_CANCELLED', 'booked', 'booked'])
   assert.deepEqual(keys, [keys[0], keys[0], 'another'])
-  assert.match((await run.status()).cleanupError?.message ?? '', /only with the same Idempotency-Key/)
-  assert.match(JSON.stringify(network.ordered.logs('flow/one')), /interrupted POST .* may have taken effect/)
+  assert.match(
+    (await run.status()).cleanupError?.message ?? '',
+    /only with the same Idempotency-Key/
+  )
+  assert.match(
+    JSON.stringify(network.ordered.logs('flow/one')),
+    /interrupted POST .* may have taken effect/
+  )
 })
 
 test('the log names the steps that code has tried in vain after the cancellation', async (t) => {
@@ -305,7 +318,10 @@ test('the log names the steps that code has tried in vain after the cancellation
   await run.cancel()
   await network.advance('1s')
   assert.deepEqual(await lines(), [])
-  assert.equal(JSON.stringify(network.ordered.logs('flow/one')).match(/did not begin .*?add/g)?.length, 10)
+  assert.equal(
+    JSON.stringify(network.ordered.logs('flow/one')).match(/did not begin .*?add/g)?.length,
+    10
+  )
 })
 
 test('steps that were waiting for their turn are never sent', async (t) => {

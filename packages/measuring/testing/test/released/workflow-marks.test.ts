@@ -97,9 +97,14 @@ test('a turn that takes several events answers requests meanwhile, and its funct
 
   // A replay compares the digest of `seen`. With the highest limits, it makes no pause.
   for (const limits of [HIGHEST_OBJECT_LIMITS, { ...HIGHEST_OBJECT_LIMITS, ...LIMITS }]) {
-    const sandbox = await createSandbox({ workers: 0, deployedLimits: deployedSandboxLimits(limits) })
+    const sandbox = await createSandbox({
+      workers: 0,
+      deployedLimits: deployedSandboxLimits(limits)
+    })
     t.after(() => sandbox.close())
-    const last = (await Array.fromAsync(replayJournal(sandbox, code, 'long/one', await run.journal()))).at(-1)
+    const last = (
+      await Array.fromAsync(replayJournal(sandbox, code, 'long/one', await run.journal()))
+    ).at(-1)
     assert.deepEqual(last?.failed ?? last?.end, { state: 'completed', result: 7 })
   }
 })

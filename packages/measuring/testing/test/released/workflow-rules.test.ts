@@ -30,7 +30,9 @@ const UNCONFIRMED = {
 
 async function start(t: TestContext, options = {}) {
   const refunds: string[] = []
-  const servers = { 'https://out.test': ({ url }: Request) => Response.json(refunds.push(url.slice(17))) }
+  const servers = {
+    'https://out.test': ({ url }: Request) => Response.json(refunds.push(url.slice(17)))
+  }
   const network = await createTestNetwork({ nodes: 1, n: 1, story: false, servers, ...options })
   t.after(network.close)
   const node = network.nodes[0] as TestNode
@@ -95,7 +97,10 @@ test('a rollback to older rules that overtakes a deploy makes it fail', async (t
 
 test('a bundle of 0.9.0 is deployed only if its file names its rules', async (t) => {
   const { deploy, rulesOfNew } = await start(t)
-  await assert.rejects(deploy(await oldBundle(DECLARED)), { code: 'CODE_INVALID', message: /older halley/ })
+  await assert.rejects(deploy(await oldBundle(DECLARED)), {
+    code: 'CODE_INVALID',
+    message: /older halley/
+  })
   await deploy(OLD)
   await deploy(await oldBundle(LINE + DECLARED))
   assert.equal(await rulesOfNew('one'), RULES.declaredCleanup)

@@ -32,7 +32,12 @@ import { isTypeScript, packageOf } from '../files.ts'
 import { GUEST_CONSTANTS } from '../guest/constants.ts'
 import { readGuestFile } from '../guest/files.ts'
 import { parseOutput } from '../syntax/tree.ts'
-import { compileWorkflow, WORKFLOW_BANNER, WORKFLOW_COMET, workflowGroups } from '../workflows/compile.ts'
+import {
+  compileWorkflow,
+  WORKFLOW_BANNER,
+  WORKFLOW_COMET,
+  workflowGroups
+} from '../workflows/compile.ts'
 import { build, transform } from './esbuild.ts'
 import { groupsIn, takesReads } from './globals.ts'
 import { classMergeWarnings } from './merges.ts'
@@ -67,7 +72,11 @@ interface Built {
 }
 
 /** Builds the `full` bundle, with the imports that only `verbatimModuleSyntax` keeps, and if there are any also a `lean` one without them. @throws SourceError */
-export async function bundle(file: string, text: string, onImport?: (path: string) => void): Promise<string> {
+export async function bundle(
+  file: string,
+  text: string,
+  onImport?: (path: string) => void
+): Promise<string> {
   // esbuild resolves links, and must arrive at the same path if a file imports the main one. Text from a pipe has no file.
   const main = await realpath(file).catch(() => resolve(file))
   const [verbatim, sources] = [new Sources(main, text, onImport), new Sources(main, text, onImport)]
@@ -121,7 +130,9 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   const tsconfig = (await tsconfigOf(sources, sources.main))?.path
   const { outputFiles } = await build({
     ...OUTPUT,
-    ...(tsconfig === undefined || tsconfig === nearest(sources.main, 'tsconfig.json') ? {} : { tsconfig }),
+    ...(tsconfig === undefined || tsconfig === nearest(sources.main, 'tsconfig.json')
+      ? {}
+      : { tsconfig }),
     entryPoints: ['halley:entry'],
     absWorkingDir: sources.root,
     bundle: true,
@@ -138,7 +149,8 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   checkOutput(portable, program, sources, ownName, className !== undefined && !isWorkflow)
   const sections = sectionsOf(portable, program)
   for (const message of sloppyWarnings(program, sections, fileName)) sources.warn(message)
-  if (isAlwaysWritable) for (const message of classMergeWarnings(program, sections)) sources.warn(message)
+  if (isAlwaysWritable)
+    for (const message of classMergeWarnings(program, sections)) sources.warn(message)
   const plain = withPackageClock(withoutNeedlessNames(portable, program), program, sections)
   // esbuild turns `using` into calls of `__using`. Such code gets disposable.js, and the preludes that define its symbols.
   const disposes = /DisposableStack|\b(?:SuppressedError|__using)\b/.test(plain)
@@ -160,14 +172,17 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   if (className !== undefined && !isWorkflow && takesReads(program)) groups.push('reads')
   if (isWorkflow || groups.includes('events')) groups.push('dom')
   const lastLines =
-    (hasImpliedRules ? IMPLIED_RULES_LINE : '') + globalsLine(isWorkflow ? workflowGroups(groups) : groups)
+    (hasImpliedRules ? IMPLIED_RULES_LINE : '') +
+    globalsLine(isWorkflow ? workflowGroups(groups) : groups)
   const rules = isWorkflow ? RULES.declaredCleanup : RULES.standards
   return { className, code: withRules(code + lastLines, rules), map }
 }
 
 /** A file of ../guest, as a statement on one line. */
 async function preludeOf(file: string): Promise<string> {
-  const { code } = await transform(`(${linkScript(file, readGuestFile)})()`, { minifyWhitespace: true })
+  const { code } = await transform(`(${linkScript(file, readGuestFile)})()`, {
+    minifyWhitespace: true
+  })
   return code.trim()
 }
 
@@ -188,7 +203,8 @@ function withNodeDefaults(code: string): string {
 
 /** A workflow's `comet` has no `id`. So a bundle that reads it from the imported `comet` gets a getter. */
 function withCometId(code: string): string {
-  const getter = "get id() { const key = this.getASOKey(); return key?.slice(key.indexOf('/') + 1) }"
+  const getter =
+    "get id() { const key = this.getASOKey(); return key?.slice(key.indexOf('/') + 1) }"
   return code.replace(/^var (comet\d*) = (globalThis[.[].*);$/m, (line, name, comet) =>
     new RegExp(`\\b${name}\\.id\\b|\\bid\\b[^{};]*\\} = ${name}\\b`).test(code)
       ? `var ${name} = { __proto__: ${comet}, ${getter} };`
@@ -204,7 +220,10 @@ const PRELUDES = [
   // The sandbox's engine lacks the symbols that `using` looks for.
   ...['dispose', 'asyncDispose'].map(
     (name) =>
-      [`Symbol.${name}`, `globalThis.Symbol.${name}??=globalThis.Symbol.for("Symbol.${name}");`] as const
+      [
+        `Symbol.${name}`,
+        `globalThis.Symbol.${name}??=globalThis.Symbol.for("Symbol.${name}");`
+      ] as const
   )
 ] as const
 
@@ -223,7 +242,9 @@ function generate(bundler: PluginBuild, api: () => string, entry: () => Promise<
   bundler.onResolve({ filter: /^halley:(?:entry|guest\/\w+\.js)$/ }, ({ path }) =>
     generated(path.replace(/^.*[:/]/, ''))
   )
-  bundler.onResolve({ filter: /^\.\//, namespace: GENERATED }, ({ path }) => generated(path.slice(2)))
+  bundler.onResolve({ filter: /^\.\//, namespace: GENERATED }, ({ path }) =>
+    generated(path.slice(2))
+  )
   bundler.onResolve({ filter: IS_GENERATED }, () => generated('halley-dht/object'))
   bundler.onLoad({ filter: /./, namespace: GENERATED }, async ({ path }) => {
     if (path === 'entry') return { contents: await entry() }
@@ -239,7 +260,8 @@ const HOST_MODULE = Object.entries(GUEST_CONSTANTS)
 function recordImporters(bundler: PluginBuild, { importers }: Sources): void {
   bundler.onResolve({ filter: /^[^./]/ }, ({ path, importer }) => {
     const name = packageOf(`node_modules/${path}`) ?? ''
-    if (importer !== '') importers.getOrInsertComputed(name, () => new Set()).add(packageOf(importer) ?? '')
+    if (importer !== '')
+      importers.getOrInsertComputed(name, () => new Set()).add(packageOf(importer) ?? '')
     return undefined
   })
 }
@@ -248,12 +270,15 @@ function loadSources(bundler: PluginBuild, sources: Sources, isVerbatim: boolean
   const own = (path: string) => ({ path: sources.nameOf(path), namespace: OWN })
   const rewritten = (path: string, source: string) => {
     const text = sources.rewritten.get(path)
-    return text && `${text}\n//# sourceMappingURL=${text.generateMap({ source, hires: true }).toUrl()}`
+    return (
+      text && `${text}\n//# sourceMappingURL=${text.generateMap({ source, hires: true }).toUrl()}`
+    )
   }
   bundler.onResolve({ filter: /^halley:main$/ }, () => own(sources.main))
   bundler.onResolve({ filter: /./, namespace: OWN }, async ({ path, kind, resolveDir }) => {
     const found = await bundler.resolve(path, { kind, resolveDir, namespace: 'file' })
-    if (found.external) return { errors: [{ text: `cannot bundle "${path}": install it as a package` }] }
+    if (found.external)
+      return { errors: [{ text: `cannot bundle "${path}": install it as a package` }] }
     return found.namespace === 'file' && sources.isOwn(found.path) ? own(found.path) : undefined
   })
   bundler.onLoad({ filter: /./, namespace: OWN }, async ({ path: name }) => {

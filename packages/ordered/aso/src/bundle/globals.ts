@@ -7,14 +7,18 @@ import { declaredIn } from '../syntax/scopes.ts'
 import { lastNameIn, walk } from '../syntax/tree.ts'
 
 /** The methods that follow a locale. */
-export const LOCALE_METHODS = /^(?:localeCompare|toLocale(?:(?:Date|Time)?String|(?:Lower|Upper)Case))$/
+export const LOCALE_METHODS =
+  /^(?:localeCompare|toLocale(?:(?:Date|Time)?String|(?:Lower|Upper)Case))$/
 
 /** The groups, with the globals and the methods that each provides. */
 const GROUPS: Readonly<Record<string, readonly [globals: RegExp, methods?: RegExp]>> = {
   intl: [/^Intl$/, LOCALE_METHODS],
   random: [/^crypto$/],
   subtle: [/^CryptoKey$/, /^subtle$/],
-  scope: [/^(?:self|DOMException|performance|queueMicrotask)$/, /^(?:captureStackTrace|fromAsync)$/],
+  scope: [
+    /^(?:self|DOMException|performance|queueMicrotask)$/,
+    /^(?:captureStackTrace|fromAsync)$/
+  ],
   events: [/^(?:Event|CustomEvent|EventTarget|AbortSignal|AbortController)$/],
   uint8array: [new RegExp(`^${BYTE_METHODS.source}$`)],
   // The symbol under which the `crdt` of 'halley-dht/object' finds the sandbox's types (../guest/crdt.js).
@@ -42,7 +46,8 @@ function takes(program: Node, names: RegExp): boolean {
   walk(program, (node) => {
     if (node.type === 'MemberExpression' || node.type === 'OptionalMemberExpression')
       taken.push([node.object, node.property])
-    if (node.type !== 'VariableDeclarator' || !node.init || !COMET.test(lastNameIn(node.init))) return
+    if (node.type !== 'VariableDeclarator' || !node.init || !COMET.test(lastNameIn(node.init)))
+      return
     if (node.id.type === 'Identifier') aliases.add(node.id.name)
     for (const part of node.id.type === 'ObjectPattern' ? node.id.properties : [])
       if (part.type === 'ObjectProperty') taken.push([node.init, part.key])
@@ -55,22 +60,33 @@ function takes(program: Node, names: RegExp): boolean {
  * `comet.cached`, `comet.object` and `comet.queries` work only if the bundler sees the code read them from `comet`. This finds those that the code may use
  * without being seen: it passes `comet` on, and uses a property of that name. `places` is where it passes `comet` on.
  */
-export function unseenMembers(program: Node): { readonly names: string[]; readonly places: Node[] } {
+export function unseenMembers(program: Node): {
+  readonly names: string[]
+  readonly places: Node[]
+} {
   const [used, places] = [new Set<string>(), [] as Node[]]
   walk(program, (node, parent) => {
     if ('property' in node) used.add(lastNameIn(node.property))
-    if (node.type === 'ObjectProperty' && parent?.type === 'ObjectPattern') used.add(lastNameIn(node.key))
-    if (!COMET.test(lastNameIn(node)) || node.type === 'StringLiteral' || parent === undefined) return
+    if (node.type === 'ObjectProperty' && parent?.type === 'ObjectPattern')
+      used.add(lastNameIn(node.key))
+    if (!COMET.test(lastNameIn(node)) || node.type === 'StringLiteral' || parent === undefined)
+      return
     if (!/MemberExpression$|^VariableDeclarator$/.test(parent.type)) places.push(node)
   })
-  const isUnseen = (name: string) => used.has(name) && !takes(program, name === 'cached' ? /^cached$/ : READS)
-  return { names: places.length === 0 ? [] : ['cached', 'object', 'queries'].filter(isUnseen), places }
+  const isUnseen = (name: string) =>
+    used.has(name) && !takes(program, name === 'cached' ? /^cached$/ : READS)
+  return {
+    names: places.length === 0 ? [] : ['cached', 'object', 'queries'].filter(isUnseen),
+    places
+  }
 }
 
 /** Whether this is `comet.object` or `comet.queries`. */
 export function isRemoteMaker(node: Node): boolean {
   return (
-    node.type === 'MemberExpression' && COMET.test(lastNameIn(node.object)) && READS.test(lastNameIn(node))
+    node.type === 'MemberExpression' &&
+    COMET.test(lastNameIn(node.object)) &&
+    READS.test(lastNameIn(node))
   )
 }
 
@@ -87,13 +103,15 @@ export function groupsIn(program: Node): string[] {
     if (node.type === 'StringLiteral') names.add(node.value)
     if (node.type !== 'Identifier') return
     const isProperty =
-      parent !== undefined && Reflect.get(parent, 'property' in parent ? 'property' : 'key') === node
+      parent !== undefined &&
+      Reflect.get(parent, 'property' in parent ? 'property' : 'key') === node
     if (isProperty || !declared.has(node.name)) names.add(node.name)
   })
   const all = [...names]
   const groups = Object.entries(GROUPS).flatMap(([group, patterns]) =>
     patterns.some((pattern) => all.some((name) => pattern?.test(name))) ? group : []
   )
-  const usesWeb = names.has('halley.http') || (names.has('halley.run') && all.some((name) => WEB.test(name)))
+  const usesWeb =
+    names.has('halley.http') || (names.has('halley.run') && all.some((name) => WEB.test(name)))
   return [...new Set([...groups, ...(usesWeb ? WEB_GROUPS : [])])]
 }

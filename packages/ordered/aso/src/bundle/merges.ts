@@ -13,7 +13,9 @@ export function classMergeWarnings(program: Node, sections: readonly Section[]):
   const nodes = entry.flatMap(({ statement }) => descendantsOf(statement))
   const hasCrdtFields = nodes.some((node) => /^withCrdtFields\d*$/.test(lastNameIn(node)))
   const [exported] = nodes.flatMap((node) =>
-    node.type === 'CallExpression' && /^adapt\d*$/.test(lastNameIn(node.callee)) ? node.arguments : []
+    node.type === 'CallExpression' && /^adapt\d*$/.test(lastNameIn(node.callee))
+      ? node.arguments
+      : []
   )
   if (exported === undefined) throw new Error('the entry of the bundle adapts no class')
   // A package often has a branch with the clock that its caller never takes.

@@ -30,7 +30,9 @@ export class Module {
     } catch (error) {
       throw syntaxError(name, error)
     }
-    this.declarations = this.statements.map((node) => ('declaration' in node && node.declaration) || node)
+    this.declarations = this.statements.map(
+      (node) => ('declaration' in node && node.declaration) || node
+    )
   }
 
   /** The class or the import behind an export. */
@@ -85,7 +87,11 @@ export class Module {
   }
 
   mistake({ loc }: Node, message: string): SourceError {
-    const place = { file: this.name, line: loc?.start.line ?? 1, column: (loc?.start.column ?? 0) + 1 }
+    const place = {
+      file: this.name,
+      line: loc?.start.line ?? 1,
+      column: (loc?.start.column ?? 0) + 1
+    }
     return mistakeAt(place, message)
   }
 
@@ -132,7 +138,10 @@ export function syntaxError(file: string, error: unknown): SourceError {
 function initialiserIn(node: Node, name: string): Node | undefined {
   if (node.type === 'ClassDeclaration') return node.id?.name === name ? node : undefined
   if (node.type !== 'VariableDeclaration') return undefined
-  return node.declarations.find(({ id }) => id.type === 'Identifier' && id.name === name)?.init ?? undefined
+  return (
+    node.declarations.find(({ id }) => id.type === 'Identifier' && id.name === name)?.init ??
+    undefined
+  )
 }
 
 export function nameOf(node: Identifier | StringLiteral): string {

@@ -18,7 +18,11 @@ export function withoutNeedlessNames(code: string, program: Node): string {
     if (node.type === 'ClassDeclaration' || node.type === 'ClassExpression') {
       const name = node.id?.name ?? impliedName(parent)
       for (const member of node.body.body)
-        if (member.type === 'StaticBlock' && member.body.length === 1 && restores(member.body[0], name))
+        if (
+          member.type === 'StaticBlock' &&
+          member.body.length === 1 &&
+          restores(member.body[0], name)
+        )
           remove(member)
     }
     // function f() {} __name(f, "f")
@@ -37,7 +41,10 @@ export function withoutNeedlessNames(code: string, program: Node): string {
     const [start, end] = [node.start ?? 0, node.end ?? 0]
     // Where it may begin a statement, a function needs the call's parentheses, so one character is kept at each end.
     const kept = start === parent?.start || parent?.type === 'ExportDefaultDeclaration' ? 1 : 0
-    needless.push([start, start + `${HELPER}(`.length - kept], [code.lastIndexOf(',', end - 1), end - kept])
+    needless.push(
+      [start, start + `${HELPER}(`.length - kept],
+      [code.lastIndexOf(',', end - 1), end - kept]
+    )
   })
   let [result, done] = ['', 0]
   for (const [start, end] of needless.sort(([a], [b]) => a - b)) {
@@ -49,7 +56,9 @@ export function withoutNeedlessNames(code: string, program: Node): string {
 
 const HELPER = '__name'
 
-function namingOf(node: Node | undefined): { target: Node | undefined; name: Node | undefined } | undefined {
+function namingOf(
+  node: Node | undefined
+): { target: Node | undefined; name: Node | undefined } | undefined {
   if (node?.type === 'ExpressionStatement') return namingOf(node.expression)
   if (node?.type !== 'CallExpression' || nameOf(node.callee) !== HELPER) return undefined
   return { target: node.arguments[0], name: node.arguments[1] }

@@ -16,8 +16,9 @@ export function needsBundling(text: string, path: string): boolean {
     return /^\s*(?:import\s+(?!type\b)|export\s+default\s+class\b)/m.test(text)
   }
   return (
-    module.statements.some((node) => importsValues(node) || descendantsOf(node).some(needsGlobals)) ||
-    (module.exported('default') ?? workflowIn(module)) !== undefined
+    module.statements.some(
+      (node) => importsValues(node) || descendantsOf(node).some(needsGlobals)
+    ) || (module.exported('default') ?? workflowIn(module)) !== undefined
   )
 }
 
@@ -30,11 +31,15 @@ function importsValues(node: Statement): boolean {
 /** Whether the expression would fail without `Intl` or `crypto.subtle`. */
 function needsGlobals(node: Node): boolean {
   if (node.type === 'MemberExpression' && node.object.type === 'Identifier')
-    return node.object.name === 'Intl' || (node.object.name === 'crypto' && propertyOf(node) === 'subtle')
+    return (
+      node.object.name === 'Intl' ||
+      (node.object.name === 'crypto' && propertyOf(node) === 'subtle')
+    )
   if (node.type !== 'CallExpression' && node.type !== 'OptionalCallExpression') return false
   const method = propertyOf(node.callee)
   if (!LOCALE_METHODS.test(method)) return false
   const [locale, options] = node.arguments.slice(method === 'localeCompare' ? 1 : 0)
-  const isEnglish = locale?.type === 'StringLiteral' && ['en', 'en-US', 'default'].includes(locale.value)
+  const isEnglish =
+    locale?.type === 'StringLiteral' && ['en', 'en-US', 'default'].includes(locale.value)
   return options !== undefined || (locale !== undefined && !isEnglish)
 }

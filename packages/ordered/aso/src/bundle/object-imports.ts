@@ -11,6 +11,9 @@ export const IS_GENERATED = /^(halley-dht\/object|@halley\/aso)$/
 export function isOurs(module: Module, node: Node, name: string): boolean {
   const binding = module.binding(node)
   return (
-    binding !== undefined && 'from' in binding && binding.name === name && IS_GENERATED.test(binding.from)
+    binding !== undefined &&
+    'from' in binding &&
+    binding.name === name &&
+    IS_GENERATED.test(binding.from)
   )
 }

@@ -32,8 +32,11 @@ export function checkOutput(
   if (sources.lacksMetadata && /\b(?:design:\w|Reflect\.metadata|get(?:Own)?Metadata)/.test(code))
     sources.warn(sources.lacksMetadata.message)
   const sends = isClass && /\bcomet\d*\.(?:send|webhook)\(/.test(code) ? awaitedSends(program) : []
-  const checks = /\basync\b|\bcomet\d*\.(?:object|queries)\(/.test(code) ? unawaitedChecks(program) : []
-  const unseen = isClass && /\b(?:cached|object|queries)\b/.test(code) ? unseenMembers(program) : undefined
+  const checks = /\basync\b|\bcomet\d*\.(?:object|queries)\(/.test(code)
+    ? unawaitedChecks(program)
+    : []
+  const unseen =
+    isClass && /\b(?:cached|object|queries)\b/.test(code) ? unseenMembers(program) : undefined
   const hasFindings = sends.length + checks.length + (unseen?.names.length ?? 0) > 0
   // Decoding the source map and walking the program are slow, so most bundles end here.
   if (!hasFindings && !code.includes('import.meta')) return
@@ -44,7 +47,9 @@ export function checkOutput(
   const ownPlace = ({ loc }: Node) => {
     const origin = map.findOrigin(loc?.start.line ?? 1, (loc?.start.column ?? 0) + 1)
     const file = 'fileName' in origin ? ownName(origin.fileName) : undefined
-    return file && 'fileName' in origin && { file, line: origin.lineNumber, column: origin.columnNumber }
+    return (
+      file && 'fileName' in origin && { file, line: origin.lineNumber, column: origin.columnNumber }
+    )
   }
   const unawaited = checks.map(ownPlace).find(Boolean)
   if (unawaited) throw mistakeAt(unawaited, UNAWAITED_CHECK)
@@ -61,7 +66,8 @@ export function checkOutput(
     )
   walk(program, (node, parent) => {
     if (node.type !== 'MetaProperty' || node.meta.name !== 'import') return
-    const property = parent && 'object' in parent && parent.object === node ? propertyOf(parent) : ''
+    const property =
+      parent && 'object' in parent && parent.object === node ? propertyOf(parent) : ''
     if (property === '' || PLACES.includes(property)) warnAt([node], PLACELESS)
   })
 }

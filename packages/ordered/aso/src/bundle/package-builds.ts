@@ -12,13 +12,16 @@ import { nearest } from './tsconfig.ts'
 
 export const NODE_ENV = { 'process.env.NODE_ENV': '"production"' }
 
-const DEFAULT: BuildOptions = { platform: 'neutral', mainFields: ['module', 'main'], conditions: ['module'] }
+const DEFAULT: BuildOptions = {
+  platform: 'neutral',
+  mainFields: ['module', 'main'],
+  conditions: ['module']
+}
 const WORKER: BuildOptions = { ...DEFAULT, conditions: ['worker', 'workerd', 'module'] }
 const BROWSER: BuildOptions = { platform: 'browser' }
 
-const MISSING_GLOBALS = 'document window navigator DOMParser HTMLElement XMLHttpRequest process Buffer'.split(
-  ' '
-)
+const MISSING_GLOBALS =
+  'document window navigator DOMParser HTMLElement XMLHttpRequest process Buffer'.split(' ')
 /** A trial renames each missing global with this prefix, so that a text search finds its uses, and no local variable of the same name. */
 const MARK = '__halley_lacks_'
 const PACKAGE = /^[^./]/
@@ -60,7 +63,10 @@ async function manifestOf(file: string): Promise<string> {
 }
 
 /** The first build that fits. If none does, the first that could be bundled, unless that is the default build, which may be meant for Node.js. */
-async function choose(request: OnResolveArgs, builds: readonly BuildOptions[]): Promise<Trial | undefined> {
+async function choose(
+  request: OnResolveArgs,
+  builds: readonly BuildOptions[]
+): Promise<Trial | undefined> {
   let fallback: Trial | undefined
   for (const options of builds) {
     const tried = await trial(request, options)
@@ -78,9 +84,11 @@ async function trial(
   let found: Omit<Trial, 'fits'> | undefined
   const setup = (bundler: PluginBuild) =>
     bundler.onResolve({ filter: PACKAGE }, async ({ path, importer, pluginData }) => {
-      if (importer === '<stdin>') found = await bundler.resolve(path, { kind, resolveDir, pluginData: true })
+      if (importer === '<stdin>')
+        found = await bundler.resolve(path, { kind, resolveDir, pluginData: true })
       // `pluginData` marks the request of the line above, which comes through this hook again.
-      const isOther = importer !== '<stdin>' && !pluginData && !isBuiltin(path) && !/^#|:/.test(path)
+      const isOther =
+        importer !== '<stdin>' && !pluginData && !isBuiltin(path) && !/^#|:/.test(path)
       return isOther ? { external: true } : undefined
     })
   const quoted = JSON.stringify(specifier)
@@ -93,7 +101,10 @@ async function trial(
     write: false,
     format: 'esm',
     minifyWhitespace: true,
-    define: { ...NODE_ENV, ...Object.fromEntries(MISSING_GLOBALS.map((name) => [name, MARK + name])) },
+    define: {
+      ...NODE_ENV,
+      ...Object.fromEntries(MISSING_GLOBALS.map((name) => [name, MARK + name]))
+    },
     logLevel: 'silent',
     plugins: [{ name: 'trial', setup }]
   }).catch(() => undefined)

@@ -26,15 +26,21 @@ const FIXED_NUMBER = 0.7310585786300049
 
 /** In esbuild's output: the declaration of a function that runs a module on demand, and an importer's statement that calls such a function. */
 const WRAPPER = /^var ([\w$]+) = __(?:commonJS|esm)\(/
-const IMPORT = /^(?:var [\w$]+ = )?(?:await |__toESM\(|__reExport\([\w$]+, )*([\w$]+)\(\)(?:, 1)?\)*;$/
+const IMPORT =
+  /^(?:var [\w$]+ = )?(?:await |__toESM\(|__reExport\([\w$]+, )*([\w$]+)\(\)(?:, 1)?\)*;$/
 
 /** Keeps the lines of the code, and the columns of the author's, so that its source map still holds. */
-export function withPackageClock(code: string, program: Node, sections: readonly Section[]): string {
+export function withPackageClock(
+  code: string,
+  program: Node,
+  sections: readonly Section[]
+): string {
   const textOf = ({ start, end }: Node) => code.slice(start ?? 0, end ?? 0)
   const ofPackages = sections.filter(({ source }) => packageOf(source) !== undefined)
   const withClock = ofPackages.filter(({ text }) => /\bDate\d*\.now\b|\bnew Date\(\)/.test(text))
   const withRandom = ofPackages.filter(
-    ({ source, text }) => NEEDS_NO_CHANCE.includes(packageOf(source) ?? '') && text.includes('Math.random()')
+    ({ source, text }) =>
+      NEEDS_NO_CHANCE.includes(packageOf(source) ?? '') && text.includes('Math.random()')
   )
   if (withClock.length === 0 && withRandom.length === 0) return code
 
@@ -49,16 +55,23 @@ export function withPackageClock(code: string, program: Node, sections: readonly
   for (const { statement } of withRandom)
     walk(statement, (node) => {
       if (node.type === 'CallExpression' && textOf(node) === 'Math.random()')
-        result.update(node.start ?? 0, node.end ?? 0, `(${SWITCH}.isOn?${FIXED_NUMBER}:Math.random())`)
+        result.update(
+          node.start ?? 0,
+          node.end ?? 0,
+          `(${SWITCH}.isOn?${FIXED_NUMBER}:Math.random())`
+        )
     })
   const wrappers = new Set(ofPackages.flatMap(({ text }) => WRAPPER.exec(text)?.[1] ?? []))
   const runsPackage = sections.map(
-    ({ source, text }) => packageOf(source) !== undefined || wrappers.has(IMPORT.exec(text)?.[1] ?? '')
+    ({ source, text }) =>
+      packageOf(source) !== undefined || wrappers.has(IMPORT.exec(text)?.[1] ?? '')
   )
   // The switch is on during each stretch of statements that are a package's, or that make one run.
   for (const [at, { statement }] of sections.entries()) {
-    if (runsPackage[at] && !runsPackage[at - 1]) result.appendLeft(statement.start ?? 0, `${SWITCH}(true);`)
-    if (runsPackage[at] && !runsPackage[at + 1]) result.appendLeft(statement.end ?? 0, `${SWITCH}(false);`)
+    if (runsPackage[at] && !runsPackage[at - 1])
+      result.appendLeft(statement.start ?? 0, `${SWITCH}(true);`)
+    if (runsPackage[at] && !runsPackage[at + 1])
+      result.appendLeft(statement.end ?? 0, `${SWITCH}(false);`)
   }
   return result.toString()
 }

@@ -47,7 +47,11 @@ function habitsIn(root: Node, declared: ReadonlySet<string>): string[] {
       if (!declared.has(name) && !(name in globalThis)) globals.add(name)
       frame.writesParameter ||= frame.parameters.includes(name)
     }
-    if (target?.type === 'MemberExpression' && isArguments(target.object) && frame.parameters.length > 0)
+    if (
+      target?.type === 'MemberExpression' &&
+      isArguments(target.object) &&
+      frame.parameters.length > 0
+    )
       frame.writesParameter = true
     const isObject = parent.type === 'MemberExpression' && parent.object === node
     const property = isObject && !parent.computed ? namesIn(parent.property)[0] : undefined
@@ -60,7 +64,10 @@ function habitsIn(root: Node, declared: ReadonlySet<string>): string[] {
     for (const child of childrenOf(node)) waiting.push([child, node, frame])
   }
   const names = [...globals].sort().join(', ')
-  return [...(names === '' ? [] : [`assigning to the undeclared ${names} throws`]), ...[...habits].sort()]
+  return [
+    ...(names === '' ? [] : [`assigning to the undeclared ${names} throws`]),
+    ...[...habits].sort()
+  ]
 }
 
 function frameOf(node: FunctionNode, parent: Node): Frame {
@@ -73,7 +80,10 @@ function frameOf(node: FunctionNode, parent: Node): Frame {
 
 function isStrict(node: Node): boolean {
   if (node.type === 'ClassBody') return true
-  return node.type === 'BlockStatement' && node.directives.some(({ value }) => value.value === 'use strict')
+  return (
+    node.type === 'BlockStatement' &&
+    node.directives.some(({ value }) => value.value === 'use strict')
+  )
 }
 
 function isArguments(node: Node): boolean {
@@ -84,6 +94,8 @@ function isArguments(node: Node): boolean {
 function targetOf(node: Node): Node | undefined {
   if (node.type === 'UpdateExpression') return node.argument
   const assigns =
-    node.type === 'AssignmentExpression' || node.type === 'ForInStatement' || node.type === 'ForOfStatement'
+    node.type === 'AssignmentExpression' ||
+    node.type === 'ForInStatement' ||
+    node.type === 'ForOfStatement'
   return assigns ? node.left : undefined
 }

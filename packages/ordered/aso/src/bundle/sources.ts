@@ -61,13 +61,18 @@ export class Sources {
   }
 
   async module(path: string): Promise<Module> {
-    const module = this.#modules.get(path) ?? new Module(path, this.nameOf(path), await this.text(path))
+    const module =
+      this.#modules.get(path) ?? new Module(path, this.nameOf(path), await this.text(path))
     this.#modules.set(path, module)
     return module
   }
 
   /** The module that another one imports; undefined if there is no such script. @param onlyOwn leaves out packages */
-  async imported(specifier: string, importer: Module, onlyOwn = false): Promise<Module | undefined> {
+  async imported(
+    specifier: string,
+    importer: Module,
+    onlyOwn = false
+  ): Promise<Module | undefined> {
     const resolveDir = dirname(importer.path)
     const options = { kind: 'import-statement', resolveDir, namespace: 'file' } as const
     const { path, namespace } = await this.bundler.resolve(specifier, options)

@@ -38,7 +38,11 @@ export async function tsconfigOf(sources: Sources, file: string): Promise<Tsconf
 }
 
 /** Reads a config with all that it extends. @param heirs the files that extend this one, beginning with the project's */
-async function read(sources: Sources, path: string, heirs: readonly string[] = []): Promise<Tsconfig> {
+async function read(
+  sources: Sources,
+  path: string,
+  heirs: readonly string[] = []
+): Promise<Tsconfig> {
   const json = recordOf(await jsonOf(sources, path))
   const [project = path] = heirs
   const expanded = (name: string) => name.replace(/^\$\{configDir\}/, () => dirname(project))
@@ -106,7 +110,10 @@ function resolveBase(specifier: string, heir: string): string | undefined {
 
 function includes({ path, files, include, exclude = [] }: Tsconfig, file: string): boolean {
   const matches = (pattern: string): boolean => {
-    const source = slashed(pattern).replace(/\/\*\*|[^\w/]/g, (part) => WILDCARDS[part] ?? `\\${part}`)
+    const source = slashed(pattern).replace(
+      /\/\*\*|[^\w/]/g,
+      (part) => WILDCARDS[part] ?? `\\${part}`
+    )
     return new RegExp(`^${source}(?:/|$)`).test(slashed(file))
   }
   const included = include ?? (files === undefined ? [dirname(path)] : [])
@@ -121,7 +128,8 @@ function slashed(path: string): string {
 
 function literalOf(node: Node | null): unknown {
   if (node?.type === 'ArrayExpression') return node.elements.map(literalOf)
-  if (node?.type !== 'ObjectExpression') return node !== null && 'value' in node ? node.value : undefined
+  if (node?.type !== 'ObjectExpression')
+    return node !== null && 'value' in node ? node.value : undefined
   return Object.fromEntries(
     node.properties.flatMap((one) =>
       one.type === 'ObjectProperty' ? [[keyOf(one), literalOf(one.value)]] : []

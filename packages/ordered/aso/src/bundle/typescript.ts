@@ -105,7 +105,9 @@ export async function verbatimImports(
   )
   if (candidates.length === 0) return []
   // Without that option, esbuild drops exactly these imports. So they are the ones that its output lacks.
-  const tsconfigRaw = { compilerOptions: { experimentalDecorators: Boolean(options.experimentalDecorators) } }
+  const tsconfigRaw = {
+    compilerOptions: { experimentalDecorators: Boolean(options.experimentalDecorators) }
+  }
   const { code } = await transform(text, {
     ...AS_TYPESCRIPT,
     sourcefile: sources.nameOf(path),

@@ -28,12 +28,14 @@ export function unawaitedChecks(program: Node): Node[] {
   walk(program, (node) => {
     conditions.push(...conditionsIn(node))
     if (node.type !== 'CallExpression' || node.callee.type !== 'MemberExpression') return
-    if (node.arguments[0] && SEARCHES.test(lastNameIn(node.callee))) callbacks.push(node.arguments[0])
+    if (node.arguments[0] && SEARCHES.test(lastNameIn(node.callee)))
+      callbacks.push(node.arguments[0])
   })
   const scopes = new Scopes(program)
   const is = (kind: Kind, node: Node, depth: number): boolean => {
     if (depth === DEPTH) return false
-    if (node.type !== 'CallExpression') return scopes.holds(node, (value) => is(kind, value, depth + 1))
+    if (node.type !== 'CallExpression')
+      return scopes.holds(node, (value) => is(kind, value, depth + 1))
     const { callee } = node
     if (isRemoteMaker(callee)) return kind === 'remote'
     if (callee.type === 'MemberExpression' && is('remote', callee.object, depth + 1))
@@ -59,8 +61,10 @@ export function unawaitedChecks(program: Node): Node[] {
 
 /** The operands of a node that it takes as true or false. */
 function conditionsIn(node: Node): Node[] {
-  if (node.type === 'UnaryExpression') return node.operator === '!' ? [lastOperandOf(node.argument)] : []
-  if (node.type === 'LogicalExpression') return node.operator === '??' ? [] : [lastOperandOf(node.left)]
+  if (node.type === 'UnaryExpression')
+    return node.operator === '!' ? [lastOperandOf(node.argument)] : []
+  if (node.type === 'LogicalExpression')
+    return node.operator === '??' ? [] : [lastOperandOf(node.left)]
   return 'test' in node && node.test && node.type !== 'SwitchCase' ? [lastOperandOf(node.test)] : []
 }
 

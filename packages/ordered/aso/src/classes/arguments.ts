@@ -6,7 +6,12 @@
 //
 // In the generated code, `a` is the array of arguments, and `v` a value under test. The functions that it calls are in ../guest/checks.js.
 
-import type { Function as FunctionNode, Node, TSEnumDeclaration, TSTypeReference } from '@babel/types'
+import type {
+  Function as FunctionNode,
+  Node,
+  TSEnumDeclaration,
+  TSTypeReference
+} from '@babel/types'
 import type { Module } from '../bundle/module.ts'
 import { isTypeScript } from '../files.ts'
 import { Conversions } from './conversions.ts'
@@ -42,7 +47,9 @@ export class ArgumentChecks {
   constructor(names: TypeNames) {
     this.#names = names
     this.#objectTypes = new ObjectTypes(names)
-    this.#conversions = new Conversions(names, this.#functions, (type, scope) => this.#test(type, 'v', scope))
+    this.#conversions = new Conversions(names, this.#functions, (type, scope) =>
+      this.#test(type, 'v', scope)
+    )
   }
 
   /** The imports and declarations that the entries so far need. */
@@ -66,7 +73,12 @@ export class ArgumentChecks {
     { module, node }: { readonly module: Module; readonly node: Node },
     firstChecked = 0
   ): string {
-    const scope = { module, generics: [...genericsOf(node), ...genericsOf(method)], self: node, method }
+    const scope = {
+      module,
+      generics: [...genericsOf(node), ...genericsOf(method)],
+      self: node,
+      method
+    }
     const parameters = method.params
       .filter((one) => one.type !== 'Identifier' || one.name !== 'this')
       .map((one) => parameterOf(one, module))
@@ -74,7 +86,9 @@ export class ArgumentChecks {
       ({ type, isOptional, isRest }) =>
         !isRest &&
         (isOptional ||
-          this.#names.alternatives(type, scope).some(({ node }) => node.type === 'TSUndefinedKeyword'))
+          this.#names
+            .alternatives(type, scope)
+            .some(({ node }) => node.type === 'TSUndefinedKeyword'))
     )
     const checks = parameters.map(({ type, isRest }, index) => {
       const value = isRest ? `a.slice(${index})` : `a[${index}]`
@@ -89,7 +103,8 @@ export class ArgumentChecks {
       // JSON has no undefined, so null stands for it where the type has no null.
       return `if (${value} !== undefined && !(${test})) { if (${value} !== null) return ${index}; ${value} = undefined }`
     })
-    const fewest = parameters.findLastIndex(({ isRest }, index) => !mayBeOmitted[index] && !isRest) + 1
+    const fewest =
+      parameters.findLastIndex(({ isRest }, index) => !mayBeOmitted[index] && !isRest) + 1
     const most = parameters.at(-1)?.isRest ? 'Infinity' : parameters.length
     const tests = checks.some(Boolean) ? `(a) => { ${checks.join(' ')} }` : ''
     // `uncounted` keeps a check's work from counting against the handler. Tests of primitives take fewer instructions than that wrapper would.
@@ -115,7 +130,9 @@ export class ArgumentChecks {
       case 'TSTemplateLiteralType':
         return `typeof ${value} === 'string'`
       case 'TSTypeOperator':
-        return type.operator === 'readonly' ? test(type.typeAnnotation) : this.#key(type, value, scope)
+        return type.operator === 'readonly'
+          ? test(type.typeAnnotation)
+          : this.#key(type, value, scope)
       case 'TSUnionType':
         return type.types.map(test).includes(ANY) ? ANY : `(${type.types.map(test).join(' || ')})`
       case 'TSIntersectionType':
@@ -177,7 +194,9 @@ export class ArgumentChecks {
     const [only] = types
     if (types.length <= 1) return only ? this.#test(only.node, value, only.scope) : ANY
     // In `string & { brand: 'id' }` the object exists only for the compiler.
-    const others = types.filter(({ node, scope }) => this.#names.alternatives(node, scope).some(isNoRecord))
+    const others = types.filter(({ node, scope }) =>
+      this.#names.alternatives(node, scope).some(isNoRecord)
+    )
     if (others.length === 0) return this.#object(types, value)
     return all(others.map(({ node, scope }) => this.#test(node, value, scope)))
   }
@@ -198,7 +217,9 @@ export class ArgumentChecks {
     // Tests that cannot recurse come first. In a recursive union, each alternative would otherwise walk the whole value before it looks at
     // its tag, which takes exponential time.
     const mayRecurse = ({ types }: Property): number =>
-      Number(!types.every(({ node, scope }) => this.#names.alternatives(node, scope).every(isPrimitive)))
+      Number(
+        !types.every(({ node, scope }) => this.#names.alternatives(node, scope).every(isPrimitive))
+      )
     const ordered = [...properties].sort(([, a], [, b]) => mayRecurse(a) - mayRecurse(b))
     const tests = ordered.map(([key, { types, isOptional }]) => {
       const value = `v[${JSON.stringify(key)}]`
@@ -224,7 +245,8 @@ export class ArgumentChecks {
       case 'ReadonlyArray':
         return all([`Array.isArray(${value})`, this.#every(value, first, scope)])
       case 'Record': {
-        if (this.#objectTypes.keysOf(first, scope)) return this.#object([{ node: type, scope }], value)
+        if (this.#objectTypes.keysOf(first, scope))
+          return this.#object([{ node: type, scope }], value)
         const isOpen = first !== undefined && first.type in PRIMITIVES
         const values = isOpen ? this.#every(`Object.values(${value})`, second, scope) : ANY
         // TypeScript accepts a Map as a Record only if the values are `any`. `isTable` excludes Map, Set and Date.
@@ -289,7 +311,8 @@ export class ArgumentChecks {
 function parameterOf(node: Node, module: Module) {
   const target = node.type === 'AssignmentPattern' ? node.left : node
   const declared = annotationOf(target)
-  const initial = node.type === 'AssignmentPattern' && node.right.type in PRIMITIVES ? node.right : undefined
+  const initial =
+    node.type === 'AssignmentPattern' && node.right.type in PRIMITIVES ? node.right : undefined
   return {
     text: module.textOf(node),
     // Only in TypeScript does a default value give the parameter a type.
@@ -309,7 +332,10 @@ function enumTest({ body: { members } }: TSEnumDeclaration, module: Module): str
   for (const { initializer } of members) {
     if (initializer?.type === 'StringLiteral' || initializer?.type === 'NumericLiteral')
       values.push(initializer.value)
-    else values.push(initializer ? Number(module.textOf(initializer)) : Number(values.at(-1) ?? -1) + 1)
+    else
+      values.push(
+        initializer ? Number(module.textOf(initializer)) : Number(values.at(-1) ?? -1) + 1
+      )
   }
   if (values.includes(Number.NaN)) return "(typeof v === 'number' || typeof v === 'string')"
   const isFlag = (value: string | number, at: number): boolean =>
@@ -325,6 +351,10 @@ function isPrimitive({ node: { type } }: Scoped): boolean {
 function isNoRecord(type: Scoped): boolean {
   const { node, scope } = type
   if (node.type === 'TSTypeReference')
-    return /^(?:Date|Uint8Array|(?:Readonly)?(?:Array|Map|Set))$/.test(scope.module.textOf(node.typeName))
-  return isPrimitive(type) || /^TS(?:Null|Array|Tuple|TemplateLiteral|TypeOperator|Enum)/.test(node.type)
+    return /^(?:Date|Uint8Array|(?:Readonly)?(?:Array|Map|Set))$/.test(
+      scope.module.textOf(node.typeName)
+    )
+  return (
+    isPrimitive(type) || /^TS(?:Null|Array|Tuple|TemplateLiteral|TypeOperator|Enum)/.test(node.type)
+  )
 }

@@ -57,5 +57,7 @@ export function extendsRoom({ node, module }: Declared): boolean {
 
 /** The members of all these classes, each with its class (`node`) and its file. */
 export function membersIn(chain: readonly Declared[]) {
-  return chain.flatMap(({ module, node }) => node.body.body.map((member) => ({ module, node, member })))
+  return chain.flatMap(({ module, node }) =>
+    node.body.body.map((member) => ({ module, node, member }))
+  )
 }

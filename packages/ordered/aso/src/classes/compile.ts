@@ -72,7 +72,9 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
   checkDocumentTimers(chain)
   const table = await tableOf(false)
   const methods = answersHttp(chain) ? `withHttp(Class, ${table})` : table
-  let object = isRoom ? `withRoom(Class, ${methods}, (methods) => ${adapted('methods')})` : adapted(methods)
+  let object = isRoom
+    ? `withRoom(Class, ${methods}, (methods) => ${adapted('methods')})`
+    : adapted(methods)
   if (indexes !== undefined)
     object = `withQueries(adapt, ${object}, Class, ${JSON.stringify(name)}, ${JSON.stringify(indexes)}, ${await tableOf(true)})`
   // The bundler drops the adapters that are not used.
@@ -96,7 +98,8 @@ function checkSpelling(chain: readonly Declared[], sources: Sources): void {
   for (const { module, member } of membersIn(chain)) {
     if (!sources.isOwn(module.path) || !('key' in member) || member.static) continue
     const name = keyOf(member) ?? ''
-    const misspelt = member.type === 'ClassMethod' && member.kind === 'method' && misspeltHandler(name)
+    const misspelt =
+      member.type === 'ClassMethod' && member.kind === 'method' && misspeltHandler(name)
     if (misspelt) throw module.mistake(member, misspelt)
     if (
       name !== 'replication' ||
@@ -121,7 +124,9 @@ function checkRoom(chain: readonly Declared[], isRoom: boolean, sources: Sources
     const [first] = member.type === 'ClassMethod' ? member.params : []
     const isHook = (name === 'onJoin' || name === 'onLeave') && first !== undefined
     if (!isRoom && isHook && /:\s*Connection\b|^connection$/.test(module.textOf(first)))
-      sources.warn(`the class does not extend Room, so ${name} is an ordinary method, and nobody can join`)
+      sources.warn(
+        `the class does not extend Room, so ${name} is an ordinary method, and nobody can join`
+      )
   }
 }
 
@@ -129,7 +134,11 @@ function checkRoom(chain: readonly Declared[], isRoom: boolean, sources: Sources
 function checkDocumentTimers(chain: readonly Declared[]): void {
   const at = chain.findIndex(({ node }) => node.id?.name === 'YDocument')
   for (const { module, member } of membersIn(chain.slice(0, Math.max(at, 0))))
-    if ('key' in member && keyOf(member) === 'onTimer' && !module.textOf(member).includes('super.onTimer'))
+    if (
+      'key' in member &&
+      keyOf(member) === 'onTimer' &&
+      !module.textOf(member).includes('super.onTimer')
+    )
       throw module.mistake(
         member,
         'call super.onTimer(tick) in this onTimer, or the document is never compacted'

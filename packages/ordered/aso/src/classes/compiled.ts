@@ -28,7 +28,8 @@ export async function isCompiled(
   if (folders.some((folder) => OUTPUT_FOLDER.test(folder))) return true
   const outDir = (await tsconfigOf(sources, path))?.options.outDir
   const projectDir = dirname(manifest ?? sources.main)
-  if (typeof outDir === 'string' && path.startsWith(outDir + sep) && outDir !== projectDir) return true
+  if (typeof outDir === 'string' && path.startsWith(outDir + sep) && outDir !== projectDir)
+    return true
   // A project in TypeScript says `allowJs` if it has JavaScript of its own.
   const typed = subclasses.findLast((one) => isTypeScript(one.path))
   return typed !== undefined && (await tsconfigOf(sources, typed.path))?.options.allowJs !== true
@@ -59,23 +60,32 @@ export async function originalsOf(declared: Declared, sources: Sources): Promise
 
 function classesOf({ declarations }: Module): Class[] {
   return declarations
-    .flatMap((one) => (one.type === 'VariableDeclaration' ? one.declarations.map(({ init }) => init) : one))
+    .flatMap((one) =>
+      one.type === 'VariableDeclaration' ? one.declarations.map(({ init }) => init) : one
+    )
     .filter((one) => one?.type === 'ClassDeclaration' || one?.type === 'ClassExpression')
 }
 
 /** The names under which a class is declared or exported. */
 function namesOf(module: Module, node: Class): string[] {
   const exported = module.statements.flatMap((one) =>
-    one.type === 'ExportNamedDeclaration' ? one.specifiers.map(({ exported }) => nameOf(exported)) : []
+    one.type === 'ExportNamedDeclaration'
+      ? one.specifiers.map(({ exported }) => nameOf(exported))
+      : []
   )
-  const isThis = (name: string) => (module.exported(name) as { node?: Class } | undefined)?.node === node
-  return [...new Set([module.nameOfClass(node) ?? [], ...[...exported, 'default'].filter(isThis)].flat())]
+  const isThis = (name: string) =>
+    (module.exported(name) as { node?: Class } | undefined)?.node === node
+  return [
+    ...new Set([module.nameOfClass(node) ?? [], ...[...exported, 'default'].filter(isThis)].flat())
+  ]
 }
 
 /** The declarations or the source that TypeScript takes for an import of this path. */
 function typedFiles(path: string): string[] {
   const [, stem = path, flavour = ''] = /^(.*?)(?:\.d)?\.([cm]?)[jt]s$/i.exec(path) ?? []
-  const names = [`.${flavour}ts`, `.d.${flavour}ts`, '.d.ts', '/index.d.ts'].map((ending) => stem + ending)
+  const names = [`.${flavour}ts`, `.d.${flavour}ts`, '.d.ts', '/index.d.ts'].map(
+    (ending) => stem + ending
+  )
   return names.filter((name) => existsSync(name)).slice(0, 1)
 }
 
@@ -90,10 +100,13 @@ async function packageTypes(path: string, sources: Sources): Promise<string[]> {
 async function projectSource(path: string, sources: Sources): Promise<string[]> {
   const config = await tsconfigOf(sources, path)
   const { outDir, rootDir } = config?.options ?? {}
-  if (config === undefined || typeof outDir !== 'string' || !path.startsWith(outDir + sep)) return []
+  if (config === undefined || typeof outDir !== 'string' || !path.startsWith(outDir + sep))
+    return []
   // Without a rootDir, it is the folder that all sources share.
   const roots =
-    typeof rootDir === 'string' ? [rootDir] : ['.', 'src'].map((one) => join(dirname(config.path), one))
+    typeof rootDir === 'string'
+      ? [rootDir]
+      : ['.', 'src'].map((one) => join(dirname(config.path), one))
   return roots.flatMap((root) => typedFiles(join(root, relative(outDir, path))))
 }
 
@@ -107,7 +120,8 @@ async function withImports(files: readonly string[], sources: Sources): Promise<
     modules.push(module)
     for (const node of module.statements) {
       const from = 'source' in node ? node.source?.value : undefined
-      if (from?.startsWith('.')) for (const file of typedFiles(resolve(dirname(path), from))) paths.add(file)
+      if (from?.startsWith('.'))
+        for (const file of typedFiles(resolve(dirname(path), from))) paths.add(file)
     }
   }
   return modules

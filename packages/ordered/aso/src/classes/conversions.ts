@@ -60,7 +60,10 @@ export class Conversions {
     seen.add(node)
     return this.#names
       .alternatives(node, scope)
-      .some((one) => kindOf(one) !== undefined || this.#partsOf(one).some((part) => this.#hasAny(part, seen)))
+      .some(
+        (one) =>
+          kindOf(one) !== undefined || this.#partsOf(one).some((part) => this.#hasAny(part, seen))
+      )
   }
 
   /** @param derived the interfaces that extend this one, to detect cycles */
@@ -69,7 +72,8 @@ export class Conversions {
       type ? [{ node: type, scope, at }] : []
     const members = (all: readonly Node[]): Part[] =>
       all.flatMap((member) => {
-        if (member.type === 'TSIndexSignature') return part(member.typeAnnotation?.typeAnnotation, 'all')
+        if (member.type === 'TSIndexSignature')
+          return part(member.typeAnnotation?.typeAnnotation, 'all')
         if (member.type !== 'TSPropertySignature') return []
         const key = keyOf(member)
         return key === undefined ? [] : part(member.typeAnnotation?.typeAnnotation, { key })
@@ -117,7 +121,9 @@ export class Conversions {
         const [first, second] = node.typeArguments?.params ?? []
         if (/^(?:Readonly)?(?:Array|Set)$/.test(name)) return part(first, 'all')
         if (name === 'Record') return part(second, 'all')
-        return /^(?:Readonly|NonNullable|Required|Partial|Pick|Omit)$/.test(name) ? part(first, 'same') : []
+        return /^(?:Readonly|NonNullable|Required|Partial|Pick|Omit)$/.test(name)
+          ? part(first, 'same')
+          : []
       }
       default:
         return []
@@ -132,7 +138,9 @@ function kindOf(type: Scoped): string | undefined {
 /** Empty unless the type refers to a name that the file does not import. */
 function globalName({ node, scope: { module } }: Scoped): string {
   const named =
-    node.type === 'TSTypeReference' ? node.typeName : node.type === 'TSInterfaceHeritage' && node.expression
+    node.type === 'TSTypeReference'
+      ? node.typeName
+      : node.type === 'TSInterfaceHeritage' && node.expression
   const name = named ? module.textOf(named) : ''
   return module.imported(name) === undefined ? name : ''
 }

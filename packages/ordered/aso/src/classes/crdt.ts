@@ -48,7 +48,8 @@ function useOfCrdt(module: Module, code: Node, helpers: ReadonlySet<string>): No
   let use: Node | undefined
   walk(code, (node, parent) => {
     const isCall = node.type === 'MemberExpression' && isOurs(module, node.object, 'crdt')
-    const isHelper = node.type === 'Identifier' && helpers.has(node.name) && isVariable(node, parent)
+    const isHelper =
+      node.type === 'Identifier' && helpers.has(node.name) && isVariable(node, parent)
     if (isCall || isHelper) use ??= node
   })
   return use
@@ -57,7 +58,9 @@ function useOfCrdt(module: Module, code: Node, helpers: ReadonlySet<string>): No
 function isVariable(name: Node, parent: Node | undefined): boolean {
   if (parent?.type === 'TSTypeReference' || parent?.type === 'TSTypeQuery') return false
   if (parent === undefined || ('computed' in parent && parent.computed)) return true
-  return !('key' in parent && parent.key === name) && !('property' in parent && parent.property === name)
+  return (
+    !('key' in parent && parent.key === name) && !('property' in parent && parent.property === name)
+  )
 }
 
 /** The constants and functions at the top level of a file that make types, such as `stats` in `const stats = () => ({ hits: crdt.counter() })`. */
@@ -82,8 +85,12 @@ function keyOfInitialiser(name: string): string {
 }
 
 /** Adds the rewrites to `edits`, which holds the edited text of each file. */
-export function moveInitialisers(fields: readonly CrdtField[], edits: Map<Module, MagicString>): void {
-  const textOf = (module: Module) => edits.getOrInsertComputed(module, () => new MagicString(module.text))
+export function moveInitialisers(
+  fields: readonly CrdtField[],
+  edits: Map<Module, MagicString>
+): void {
+  const textOf = (module: Module) =>
+    edits.getOrInsertComputed(module, () => new MagicString(module.text))
   for (const { name, module, value } of fields) {
     const key = keyOfInitialiser(name)
     const moved = `${INITIAL}(this.constructor[${key}]); static [${key}] = () => `
@@ -104,7 +111,9 @@ export function exportWithCrdtFields(
   object: string
 ): string {
   if (fields.length === 0) return `export default ${object}`
-  const initialisers = fields.map(({ name }) => `${JSON.stringify(name)}: Class[${keyOfInitialiser(name)}]`)
+  const initialisers = fields.map(
+    ({ name }) => `${JSON.stringify(name)}: Class[${keyOfInitialiser(name)}]`
+  )
   return `import { addDefaultMerge, withCrdtFields } from 'halley:guest/crdt.js'
     addDefaultMerge(Class)
     export default withCrdtFields(${object}, { ${[...new Set(initialisers)].join(', ')} }, ${JSON.stringify(names)})`

@@ -50,7 +50,9 @@ export function fieldShapes(chain: readonly Declared[], names: TypeNames): Map<s
     }
   }
   const members = chain.flatMap(({ node }) => node.body.body)
-  const accessors = members.flatMap((one) => (one.type === 'ClassMethod' && !one.static ? keyOf(one) : []))
+  const accessors = members.flatMap((one) =>
+    one.type === 'ClassMethod' && !one.static ? keyOf(one) : []
+  )
   for (const name of assigned)
     if (name !== '' && !fields.has(name) && !accessors.includes(name)) fields.set(name, UNKNOWN)
   return fields
@@ -78,7 +80,9 @@ function shapesOf(node: Node | null | undefined, scope: Scope, names: TypeNames)
         return of(node.typeAnnotation)
       case 'TSAsExpression':
         return of(
-          scope.module.textOf(node.typeAnnotation) === 'const' ? node.expression : node.typeAnnotation
+          scope.module.textOf(node.typeAnnotation) === 'const'
+            ? node.expression
+            : node.typeAnnotation
         )
       case 'TSTypeOperator':
         return node.operator === 'readonly' ? of(node.typeAnnotation) : UNKNOWN
@@ -87,7 +91,9 @@ function shapesOf(node: Node | null | undefined, scope: Scope, names: TypeNames)
           'value' in node.literal ? { ...shape, only: node.literal.value } : shape
         )
       case 'UnaryExpression':
-        return node.operator === '-' && node.argument.type === 'NumericLiteral' ? of(node.argument) : UNKNOWN
+        return node.operator === '-' && node.argument.type === 'NumericLiteral'
+          ? of(node.argument)
+          : UNKNOWN
       case 'TSEnumDeclaration':
         return node.body.members.flatMap(({ initializer }) =>
           initializer ? of(initializer) : { kind: 'number' }
@@ -104,13 +110,21 @@ function shapesOf(node: Node | null | undefined, scope: Scope, names: TypeNames)
         return object(node.properties, isFixed(node, scope))
       case 'TSTypeReference':
       case 'NewExpression': {
-        const name = scope.module.textOf(node.type === 'NewExpression' ? node.callee : node.typeName)
+        const name = scope.module.textOf(
+          node.type === 'NewExpression' ? node.callee : node.typeName
+        )
         const [first] = node.typeArguments?.params ?? []
-        if (scope.module.imported(name) !== undefined || scope.generics.includes(name)) return UNKNOWN
-        if (/^(?:Readonly)?(?:Array|Set)$/.test(name)) return [{ kind: 'list', items: () => of(first) }]
+        if (scope.module.imported(name) !== undefined || scope.generics.includes(name))
+          return UNKNOWN
+        if (/^(?:Readonly)?(?:Array|Set)$/.test(name))
+          return [{ kind: 'list', items: () => of(first) }]
         if (/^(?:Readonly)?Map$/.test(name)) return [{ kind: 'Map' }]
         if (name === 'Record') return object([], false)
-        return name === 'Date' ? [{ kind: 'date' }] : name === 'Uint8Array' ? [{ kind: name }] : UNKNOWN
+        return name === 'Date'
+          ? [{ kind: 'date' }]
+          : name === 'Uint8Array'
+            ? [{ kind: name }]
+            : UNKNOWN
       }
       default:
         return [{ kind: SIMPLE[node.type] ?? 'unknown' }]
@@ -126,5 +140,7 @@ function isFixed({ properties }: ObjectExpression, { module }: Scope): boolean {
 }
 
 function isClosed(members: readonly TSTypeElement[]): boolean {
-  return members.every((member) => member.type === 'TSPropertySignature' && keyOf(member) !== undefined)
+  return members.every(
+    (member) => member.type === 'TSPropertySignature' && keyOf(member) !== undefined
+  )
 }

@@ -24,7 +24,11 @@ const CONTAINERS = /^(?:(?:Readonly)?(?:Array|Map|Set)|Readonly|Required|NonNull
 const ABSENT = new Set<Node['type']>(['TSNullKeyword', 'TSUndefinedKeyword'])
 
 /** @param chain the author's class, followed by its base classes */
-export async function warnOfUnstorableFields(chain: readonly Declared[], names: TypeNames, sources: Sources) {
+export async function warnOfUnstorableFields(
+  chain: readonly Declared[],
+  names: TypeNames,
+  sources: Sources
+) {
   for (const { module, node, member } of membersIn(chain)) {
     if (member.type !== 'ClassProperty' && member.type !== 'ClassPrivateProperty') continue
     if (member.static || ('declare' in member && member.declare)) continue
@@ -43,7 +47,9 @@ export async function warnOfUnstorableFields(chain: readonly Declared[], names: 
 /** The names after `new` in the assignments to a field. */
 function constructedFor(field: string | undefined, node: Node, module: Module): string[] {
   return descendantsOf(node).flatMap((one) =>
-    one.type === 'AssignmentExpression' && one.right.type === 'NewExpression' && fieldOf(one.left) === field
+    one.type === 'AssignmentExpression' &&
+    one.right.type === 'NewExpression' &&
+    fieldOf(one.left) === field
       ? module.textOf(one.right.callee)
       : []
   )

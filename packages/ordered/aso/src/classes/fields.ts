@@ -7,7 +7,14 @@ import type { Class, ClassPrivateProperty, ClassProperty, Node } from '@babel/ty
 import MagicString from 'magic-string'
 import type { Module } from '../bundle/module.ts'
 import { nameOf } from '../syntax/scopes.ts'
-import { childrenOf, descendantsOf, fieldOf, keyOf, PRIVATE_KEY, withoutTypes } from '../syntax/tree.ts'
+import {
+  childrenOf,
+  descendantsOf,
+  fieldOf,
+  keyOf,
+  PRIVATE_KEY,
+  withoutTypes
+} from '../syntax/tree.ts'
 import { type Declared, membersIn } from './chain.ts'
 
 const DECLARE = '__declarePrivate'
@@ -26,7 +33,9 @@ export function checkFields(chain: readonly Declared[]): void {
     if (keyOf(member) === undefined && member.key.type !== 'NumericLiteral')
       throw refuse('has a computed name, and may not be storable; give it a plain name')
     if (value?.type === 'ArrowFunctionExpression' || value?.type === 'FunctionExpression')
-      throw refuse(`holds a function, which cannot be stored; write it as a method: ${name}() { … }`)
+      throw refuse(
+        `holds a function, which cannot be stored; write it as a method: ${name}() { … }`
+      )
     if (value?.type === 'NewExpression' && !STORABLE_CLASSES.has(module.textOf(value.callee)))
       throw refuse(
         `holds an instance of ${module.textOf(value.callee)}, which cannot be stored; use plain objects, arrays, strings, numbers, Date, Map or Set`
@@ -59,7 +68,9 @@ export function initialValuesIn(chain: readonly Declared[]) {
   return membersIn(chain).flatMap(({ module, member }) => {
     if (member.type === 'ClassProperty' || member.type === 'ClassPrivateProperty') {
       const { value } = member
-      return member.static || !value ? [] : [{ name: keyOf(member), value, module, isInConstructor: false }]
+      return member.static || !value
+        ? []
+        : [{ name: keyOf(member), value, module, isInConstructor: false }]
     }
     if (member.type !== 'ClassMethod' || member.kind !== 'constructor') return []
     return member.body.body.flatMap((statement) => {
@@ -76,14 +87,17 @@ function optionalFields(chain: readonly Declared[]): string[] {
   for (const node of chain.flatMap((one) => descendantsOf(one.node.body))) {
     if ((node.type === 'ClassProperty' || node.type === 'ClassPrivateProperty') && isOptional(node))
       names.add(keyOf(node))
-    if (node.type === 'UnaryExpression' && node.operator === 'delete') names.add(fieldOf(node.argument))
-    if (node.type === 'AssignmentExpression' && isUndefined(node.right)) names.add(fieldOf(node.left))
+    if (node.type === 'UnaryExpression' && node.operator === 'delete')
+      names.add(fieldOf(node.argument))
+    if (node.type === 'AssignmentExpression' && isUndefined(node.right))
+      names.add(fieldOf(node.left))
   }
   return [...names].filter((name) => name !== undefined)
 }
 
 function isOptional({ optional, typeAnnotation }: ClassProperty | ClassPrivateProperty): boolean {
-  const type = typeAnnotation?.type === 'TSTypeAnnotation' ? typeAnnotation.typeAnnotation : undefined
+  const type =
+    typeAnnotation?.type === 'TSTypeAnnotation' ? typeAnnotation.typeAnnotation : undefined
   return (
     optional === true ||
     (type?.type === 'TSUnionType' && type.types.some((one) => one.type === 'TSUndefinedKeyword'))
@@ -113,7 +127,9 @@ export function renamePrivates(chain: readonly Declared[]): Map<Module, MagicStr
     rename(node.body, names, text)
     // Without a semicolon, a computed key would continue the field on the line before.
     for (const { start } of members) text.appendLeft(start ?? 0, ';')
-    const fields = members.filter(({ type }) => type === 'ClassPrivateProperty').map(({ key }) => key.id.name)
+    const fields = members
+      .filter(({ type }) => type === 'ClassPrivateProperty')
+      .map(({ key }) => key.id.name)
     const keys = [...names].map(
       (name) => `${PRIVATE_KEY}${name} = ${DECLARE}("#${name}", ${fields.includes(name)})`
     )

@@ -31,7 +31,10 @@ type Fields = ReadonlyMap<string, Shape[]>
  * Undefined if the class declares none. A class has those of its base class unless it declares its own.
  * @throws SourceError
  */
-export function declaredIndexes(chain: readonly Declared[], names: TypeNames): IndexDefinitions | undefined {
+export function declaredIndexes(
+  chain: readonly Declared[],
+  names: TypeNames
+): IndexDefinitions | undefined {
   for (const module of new Set(chain.map((one) => one.module))) checkPlacement(module)
   const { module, value: call } = staticMember(chain, 'indexes') ?? {}
   const definitions =
@@ -44,7 +47,10 @@ export function declaredIndexes(chain: readonly Declared[], names: TypeNames): I
 function staticMember(chain: readonly Declared[], name: string) {
   for (const { module, member } of membersIn(chain))
     if ('key' in member && member.static && keyOf(member) === name)
-      return { module, value: 'value' in member && member.value ? withoutTypes(member.value) : undefined }
+      return {
+        module,
+        value: 'value' in member && member.value ? withoutTypes(member.value) : undefined
+      }
   return undefined
 }
 
@@ -82,23 +88,33 @@ function read(
   if (object?.type !== 'ObjectExpression')
     throw module.mistake(call, `indexes() takes an object literal: ${USAGE}`)
   if (isAlwaysWritable(chain))
-    throw module.mistake(call, 'only an ordered class can have indexes, and this one is always-writable')
+    throw module.mistake(
+      call,
+      'only an ordered class can have indexes, and this one is always-writable'
+    )
   const fields = fieldShapes(chain, names)
   let definitions: IndexDefinitions = {}
   for (const property of object.properties) {
     const [name, literal] = entryOf(property, module)
     const refuse = (why: string, field?: string): never => {
       const isField = (node: Node) => node.type === 'StringLiteral' && node.value === field
-      throw module.mistake(descendantsOf(property).findLast(isField) ?? property, `the index ${name} ${why}`)
+      throw module.mistake(
+        descendantsOf(property).findLast(isField) ?? property,
+        `the index ${name} ${why}`
+      )
     }
     if (Object.hasOwn(definitions, name)) refuse('is declared twice')
-    if (Object.hasOwn(literal ?? {}, 'types')) refuse('has "types"; known are key, where, with and unique')
+    if (Object.hasOwn(literal ?? {}, 'types'))
+      refuse('has "types"; known are key, where, with and unique')
     try {
       definitions = parseIndexDefinitions({ ...definitions, [name]: literal })
     } catch (error) {
       throw error instanceof ModelError ? module.mistake(property, error.message) : error
     }
-    definitions = { ...definitions, [name]: typed(definitions[name] as IndexDefinition, fields, refuse) }
+    definitions = {
+      ...definitions,
+      [name]: typed(definitions[name] as IndexDefinition, fields, refuse)
+    }
   }
   return definitions
 }
@@ -133,7 +149,11 @@ function literalOf(typed: Node, module: Module): unknown {
     case 'ObjectExpression':
       return Object.fromEntries(node.properties.map((property) => entryOf(property, module)))
     default:
-      if (node.type === 'UnaryExpression' && node.operator === '-' && node.argument.type === 'NumericLiteral')
+      if (
+        node.type === 'UnaryExpression' &&
+        node.operator === '-' &&
+        node.argument.type === 'NumericLiteral'
+      )
         return -node.argument.value
       throw notLiteral(node, module)
   }
@@ -157,7 +177,8 @@ function typed(definition: IndexDefinition, fields: Fields, refuse: Refuse): Ind
     const { shapes, list } = follow(field, fields, refuse)
     if (list !== undefined) lists.add(list)
     if (shapes.some(({ kind }) => kind === 'list')) lists.add(field)
-    if (lists.size > 1) refuse(`has two lists in its key, ${[...lists].join(' and ')}; one is allowed`, field)
+    if (lists.size > 1)
+      refuse(`has two lists in its key, ${[...lists].join(' and ')}; one is allowed`, field)
     const kinds = new Set(itemsOf(shapes).map(({ kind }) => kind))
     const isKnown = !kinds.delete('unknown')
     const wrong = [...kinds].find((kind) => kind in NO_KEYS) as keyof typeof NO_KEYS | undefined
@@ -188,7 +209,9 @@ function typed(definition: IndexDefinition, fields: Fields, refuse: Refuse): Ind
 const NO_KEYS = { object: 'an object', list: 'nested lists', Map: 'a Map', Uint8Array: 'bytes' }
 
 function canHold(shape: Shape, value: unknown): boolean {
-  return 'only' in shape ? shape.only === value : shape.kind === 'unknown' || shape.kind === typeof value
+  return 'only' in shape
+    ? shape.only === value
+    : shape.kind === 'unknown' || shape.kind === typeof value
 }
 
 function itemsOf(shapes: readonly Shape[]): Shape[] {
@@ -196,19 +219,31 @@ function itemsOf(shapes: readonly Shape[]): Shape[] {
 }
 
 /** What lies at the end of a path such as `bids.amount`, and the list that the path leads through, if any. */
-function follow(path: string, fields: Fields, refuse: Refuse): { shapes: Shape[]; list: string | undefined } {
+function follow(
+  path: string,
+  fields: Fields,
+  refuse: Refuse
+): { shapes: Shape[]; list: string | undefined } {
   const [first = '', ...rest] = path.split('.')
   let shapes =
     fields.get(first) ??
-    refuse(`names ${first}, which is not a stored field; the class has ${listed(fields.keys())}`, path)
+    refuse(
+      `names ${first}, which is not a stored field; the class has ${listed(fields.keys())}`,
+      path
+    )
   let [reached, list] = [first, undefined as string | undefined]
   for (const name of rest) {
     if (shapes.some(({ kind }) => kind === 'list')) {
-      if (list !== undefined) refuse(`leads through two lists, ${list} and ${reached}; one is allowed`, path)
+      if (list !== undefined)
+        refuse(`leads through two lists, ${list} and ${reached}; one is allowed`, path)
       list = reached
     }
     const found = itemsOf(shapes).map((shape) =>
-      shape.kind === 'object' ? shape.property(name) : shape.kind === 'unknown' ? [shape] : undefined
+      shape.kind === 'object'
+        ? shape.property(name)
+        : shape.kind === 'unknown'
+          ? [shape]
+          : undefined
     )
     if (!found.some(Boolean)) refuse(`names ${path}, but ${reached} has no property ${name}`, path)
     shapes = found.flatMap((one) => one ?? [])
@@ -261,7 +296,12 @@ function isMeantAsPublic(member: Node & { key: Node; accessibility?: string | nu
   return (member.accessibility ?? 'public') === 'public' && !keyOf(member)?.startsWith('_')
 }
 
-function checkWhere(range: Node | undefined, module: Module, name: string, { key }: IndexDefinition): void {
+function checkWhere(
+  range: Node | undefined,
+  module: Module,
+  name: string,
+  { key }: IndexDefinition
+): void {
   for (const property of propertiesOf(valueIn(range, 'where'))) {
     const field = keyOf(property)
     if (field !== undefined && !key.includes(field))

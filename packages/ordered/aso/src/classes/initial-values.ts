@@ -21,7 +21,8 @@ const NO_VALUE_YET = 'use null for a value that is not there yet'
 export function checkInitialValues(chain: readonly Declared[]): void {
   const members = chain.flatMap(({ node }) => node.body.body)
   const creators = members.filter(
-    (member) => member.type === 'ClassMethod' && ['constructor', 'onPut'].includes(keyOf(member) ?? '')
+    (member) =>
+      member.type === 'ClassMethod' && ['constructor', 'onPut'].includes(keyOf(member) ?? '')
   )
   // The object that onPut returns replaces the initial values.
   if (creators.some(returnsValue)) return
@@ -36,12 +37,16 @@ export function checkInitialValues(chain: readonly Declared[]): void {
     const problem = problemIn(value, module, isInConstructor ? new Map() : constantsOf(module))
     if (problem === undefined) continue
     const [what, advice] = problem
-    throw module.mistake(value, `the field ${name} holds ${what}, which cannot be stored; ${advice}`)
+    throw module.mistake(
+      value,
+      `the field ${name} holds ${what}, which cannot be stored; ${advice}`
+    )
   }
 }
 
 function returnsValue(node: Node): boolean {
-  if (node.type === 'ReturnStatement') return Boolean(node.argument) && node.argument?.type !== 'NullLiteral'
+  if (node.type === 'ReturnStatement')
+    return Boolean(node.argument) && node.argument?.type !== 'NullLiteral'
   return childrenOf(node).some(returnsValue)
 }
 
@@ -49,7 +54,9 @@ function returnsValue(node: Node): boolean {
 function nodesOfThis(node: Node): Node[] {
   const children = childrenOf(node)
   if (node.type === 'CallExpression' && fieldOf(node.callee) !== undefined) return [node]
-  return children.some(({ type }) => type === 'ThisExpression') ? [node] : children.flatMap(nodesOfThis)
+  return children.some(({ type }) => type === 'ThisExpression')
+    ? [node]
+    : children.flatMap(nodesOfThis)
 }
 
 /** Whether a use of `this` may change the field. Any use but an access to another field may, such as calling a method or passing `this` on. */
@@ -118,5 +125,7 @@ function problemIn(typed: Node, module: Module, constants: Map<string, Node>): P
 
 /** Whether an argument of `new Date` is certainly invalid. Engines differ in the texts that they accept, but none accepts one without a digit. */
 function isNoTime(node: Node, module: Module): boolean {
-  return node.type === 'StringLiteral' ? !/\d/.test(node.value) : NOT_FINITE.test(module.textOf(node))
+  return node.type === 'StringLiteral'
+    ? !/\d/.test(node.value)
+    : NOT_FINITE.test(module.textOf(node))
 }

@@ -18,7 +18,8 @@ export function markVerdicts(chain: readonly Declared[], edits: Map<Module, Magi
     if (member.type !== 'ClassMethod' || keyOf(member) !== 'onJoin') continue
     for (const value of returnedIn(member.body)) {
       // The base class's onJoin is rewritten too, so its undefined means that it has admitted the client.
-      if (/^(?:await\s+)?super\.onJoin\b/.test(module.textOf(value)) && !('operator' in value)) continue
+      if (/^(?:await\s+)?super\.onJoin\b/.test(module.textOf(value)) && !('operator' in value))
+        continue
       const text = edits.getOrInsertComputed(module, () => new MagicString(module.text))
       text.appendLeft(value.start ?? 0, ` ${VERDICT}((`)
       text.appendLeft(value.end ?? 0, '))')

@@ -33,9 +33,14 @@ function entriesOf(module: Module, call: CallExpression): [string, number][] {
   if (object?.type !== 'ObjectExpression')
     throw module.mistake(call, `limits() takes an object literal: ${USAGE}`)
   return object.properties.map((property) => {
-    const name = CLASS_LIMITS.find((one) => property.type === 'ObjectProperty' && keyOf(property) === one)
+    const name = CLASS_LIMITS.find(
+      (one) => property.type === 'ObjectProperty' && keyOf(property) === one
+    )
     if (name === undefined || property.type !== 'ObjectProperty')
-      throw module.mistake(property, `a class can lower ${CLASS_LIMITS.join(', ')}, and nothing else`)
+      throw module.mistake(
+        property,
+        `a class can lower ${CLASS_LIMITS.join(', ')}, and nothing else`
+      )
     const [value, max] = [numberOf(property.value), HIGHEST_OBJECT_LIMITS[name]]
     if (Number.isInteger(value) && value >= 1 && value <= max) return [name, value]
     throw module.mistake(

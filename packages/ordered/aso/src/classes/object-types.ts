@@ -93,7 +93,11 @@ export class ObjectTypes {
     const properties = new Map<string, Property>()
     for (const { name, type, accessibility } of fieldsOf(node)) {
       const isHidden = accessibility === 'private' || accessibility === 'protected'
-      properties.set(name, { types: type ? [{ node: type, scope }] : [], isOptional: true, isHidden })
+      properties.set(name, {
+        types: type ? [{ node: type, scope }] : [],
+        isOptional: true,
+        isHidden
+      })
     }
     const base = extendsRoom({ node, module: scope.module }) ? undefined : node.superClass
     const bases = base ? this.#named(base, [], scope) : [EMPTY]
@@ -125,7 +129,9 @@ export class ObjectTypes {
       case 'Partial':
         return mapped((property) => ({ ...property, isOptional: true }))
       case 'Omit':
-        return keys ? mapped((property, key) => (keys.includes(key) ? undefined : property)) : [UNKNOWN]
+        return keys
+          ? mapped((property, key) => (keys.includes(key) ? undefined : property))
+          : [UNKNOWN]
       case 'Pick':
         if (keys === undefined) return [UNKNOWN]
         return this.of(first, scope).map(({ properties }) =>
@@ -145,7 +151,9 @@ export class ObjectTypes {
   keysOf(type: Node | undefined, scope: Scope): string[] | undefined {
     const alternatives = this.#names.alternatives(type, scope)
     const keys = alternatives.flatMap(({ node }) =>
-      node.type === 'TSLiteralType' && node.literal.type === 'StringLiteral' ? node.literal.value : []
+      node.type === 'TSLiteralType' && node.literal.type === 'StringLiteral'
+        ? node.literal.value
+        : []
     )
     return keys.length > 0 && keys.length === alternatives.length ? keys : undefined
   }

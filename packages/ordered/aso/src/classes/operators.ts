@@ -25,11 +25,15 @@ export async function markOperators(
   const skipped = new Set<Node>(
     membersIn(chain).flatMap(({ member }) => ('key' in member && !member.static ? member : []))
   )
-  const modules = new Set([await sources.module(sources.main), ...chain.map(({ module }) => module)])
+  const modules = new Set([
+    await sources.module(sources.main),
+    ...chain.map(({ module }) => module)
+  ])
   // The loop also visits the author's files that it adds.
   for (const module of modules) {
     const nodes: Node[] = [...module.statements]
-    for (const node of nodes) if (!skipped.has(node)) for (const child of childrenOf(node)) nodes.push(child)
+    for (const node of nodes)
+      if (!skipped.has(node)) for (const child of childrenOf(node)) nodes.push(child)
     mark(nodes, () => edits.getOrInsertComputed(module, () => new MagicString(module.text)), module)
     for (const node of module.statements) {
       const from = 'source' in node ? node.source?.value : undefined
@@ -50,7 +54,8 @@ function mark(nodes: readonly Node[], text: () => MagicString, module: Module): 
     if (node.type !== 'AssignmentExpression' || node.left.type !== 'MemberExpression') continue
     const { object, property, computed } = node.left
     const name = keyOf({ key: property, computed }) ?? ''
-    if (!OPERATORS.has(name) || object.type === 'ThisExpression' || object.type === 'Super') continue
+    if (!OPERATORS.has(name) || object.type === 'ThisExpression' || object.type === 'Super')
+      continue
     ranges.add(module.textOf(object))
     text()
       .appendLeft(object.start ?? 0, 'globalThis.Object.assign((')

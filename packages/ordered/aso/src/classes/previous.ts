@@ -22,10 +22,13 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
   const isPart = (node: Node | null | undefined): boolean => {
     if (node?.type === 'Identifier') return parts.has(node.name)
     if (node?.type === 'LogicalExpression') return isPart(node.left)
-    if (node?.type === 'CallExpression') return isOfObject(node.callee, 'values') && isPart(node.arguments[0])
+    if (node?.type === 'CallExpression')
+      return isOfObject(node.callee, 'values') && isPart(node.arguments[0])
     return (
       !!node &&
-      (isMember(node) ? isPart(node.object) : 'expression' in node && isPart(node.expression as Node))
+      (isMember(node)
+        ? isPart(node.object)
+        : 'expression' in node && isPart(node.expression as Node))
     )
   }
   // Only the objects inside `previous` are shared with `this`, so a change of `previous` itself does not count.
@@ -47,7 +50,8 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
     isChanged ||= isOfObject(callee, 'assign') && isInner(first)
     if (!isMember(callee) || !isPart(callee.object)) return
     isChanged ||= CHANGING.test(propertyOf(callee))
-    if (propertyOf(callee) === 'forEach' && first !== undefined && 'params' in first) bind(first.params[0])
+    if (propertyOf(callee) === 'forEach' && first !== undefined && 'params' in first)
+      bind(first.params[0])
   })
   // An onUpgrade that never uses `this` can migrate only through `previous`, perhaps in a helper that this file cannot follow.
   return isChanged || !usesThis

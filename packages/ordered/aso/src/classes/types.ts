@@ -49,7 +49,9 @@ export class TypeNames {
       return generics.includes(name.name) ? [] : this.#local(module, name.name, [])
     if (name.type !== 'TSQualifiedName' || name.left.type !== 'Identifier') return []
     const namespace = module.imported(name.left.name)
-    return namespace?.name === '*' ? this.#exported(module, namespace.from, name.right.name, []) : []
+    return namespace?.name === '*'
+      ? this.#exported(module, namespace.from, name.right.name, [])
+      : []
   }
 
   /** The members of a union, with aliases resolved. */
@@ -58,7 +60,8 @@ export class TypeNames {
     const of = (inner: Node, within = scope) => this.alternatives(inner, within, [...seen, node])
     if (node.type === 'TSUnionType') return node.types.flatMap((one) => of(one))
     if (node.type === 'TSTypeAliasDeclaration') return of(node.typeAnnotation)
-    const declarations = node.type === 'TSTypeReference' ? this.declarationsOf(node.typeName, scope) : []
+    const declarations =
+      node.type === 'TSTypeReference' ? this.declarationsOf(node.typeName, scope) : []
     return declarations.length > 0
       ? declarations.flatMap((one) => of(one.node, one.scope))
       : [{ node, scope }]
@@ -81,7 +84,11 @@ export class TypeNames {
     const further = [...way, module]
     for (const node of module.statements) {
       if (node.type === 'ExportDefaultDeclaration' && name === 'default')
-        return this.#local(module, declaredName(node.declaration) ?? module.textOf(node.declaration), further)
+        return this.#local(
+          module,
+          declaredName(node.declaration) ?? module.textOf(node.declaration),
+          further
+        )
       if (node.type !== 'ExportNamedDeclaration') continue
       if (node.declaration && declaredName(node.declaration) === name)
         return this.#local(module, name, further)
@@ -93,7 +100,9 @@ export class TypeNames {
         : this.#local(module, local, further)
     }
     return module.statements.flatMap((node) =>
-      node.type === 'ExportAllDeclaration' ? this.#exported(module, node.source.value, name, further) : []
+      node.type === 'ExportAllDeclaration'
+        ? this.#exported(module, node.source.value, name, further)
+        : []
     )
   }
 }
@@ -109,6 +118,8 @@ export function genericsOf(node: Node): string[] {
 }
 
 export function typeParametersOf(node: Node | undefined): TSTypeParameter[] {
-  const declared = (node && 'typeParameters' in node ? node.typeParameters : undefined) as Node | undefined
+  const declared = (node && 'typeParameters' in node ? node.typeParameters : undefined) as
+    | Node
+    | undefined
   return declared?.type === 'TSTypeParameterDeclaration' ? declared.params : []
 }

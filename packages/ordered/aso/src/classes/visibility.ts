@@ -75,7 +75,8 @@ export async function publicMethods(
     const why = `${file} seems to be compiled, and no .d.ts says whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} public`
     const advice =
       'use its TypeScript source, compile it with "declaration": true, or mark public methods with /** @public */; if it is written by hand, set "allowJs" in tsconfig.json'
-    if (at === 0 && found.length === 0) throw declarer.module.mistake(declarer.node, `${why}; ${advice}`)
+    if (at === 0 && found.length === 0)
+      throw declarer.module.mistake(declarer.node, `${why}; ${advice}`)
     sources.warn(`${why}, so clients cannot call that; ${advice}`)
   }
   return found
@@ -134,16 +135,24 @@ async function levelOf(
 }
 
 /** By the modifiers and JSDoc tags of the member and its overloads. Undefined if the class has no such member. */
-function writtenVisibility({ node }: Declared, name: string, isStatic: boolean): Visibility | undefined {
+function writtenVisibility(
+  { node }: Declared,
+  name: string,
+  isStatic: boolean
+): Visibility | undefined {
   const members = membersOf(node, isStatic).get(name)
   if (members === undefined) return undefined
-  const modifiers = members.map((member) => ('accessibility' in member ? member.accessibility : undefined))
+  const modifiers = members.map((member) =>
+    'accessibility' in member ? member.accessibility : undefined
+  )
   const parts = members.flatMap((member): Node[] => [
     member,
     member.key,
     ...(('decorators' in member && member.decorators) || [])
   ])
-  const comments = parts.flatMap(({ leadingComments }) => leadingComments ?? []).map(({ value }) => value)
+  const comments = parts
+    .flatMap(({ leadingComments }) => leadingComments ?? [])
+    .map(({ value }) => value)
   const jsdoc = comments.filter((text) => text.startsWith('*')).join('\n')
   if (modifiers.includes('private') || modifiers.includes('protected') || HIDING_TAG.test(jsdoc))
     return 'hidden'

@@ -13,7 +13,8 @@ export const fromJson = {
    */
   Date(value) {
     const found =
-      typeof value === 'string' && /^(\d{4}-\d\d-(\d\d))(?:T[\d:.]{5,18}(?:Z|[+-]\d\d:\d\d))?$/.exec(value)
+      typeof value === 'string' &&
+      /^(\d{4}-\d\d-(\d\d))(?:T[\d:.]{5,18}(?:Z|[+-]\d\d:\d\d))?$/.exec(value)
     const isTime = found ? new Date(found[1]).getUTCDate() === +found[2] : typeof value === 'number'
     return isTime && !Number.isNaN(+new Date(value)) ? new Date(value) : value
   },

@@ -32,7 +32,9 @@ const refuse = (code, message) => {
 
 /** A method that returns `this` replies with its public fields, also in a sandbox that hides none. @param {unknown} result @param {State} state */
 const shown = (result, state) =>
-  result === state ? Object.fromEntries(Object.entries(state).filter(([field]) => field[0] !== '#')) : result
+  result === state
+    ? Object.fromEntries(Object.entries(state).filter(([field]) => field[0] !== '#'))
+    : result
 
 /**
  * Reads `static senders`, from the class up through its bases. The nearest entry for a method wins. The methods that it names are deleted from
@@ -90,7 +92,8 @@ function stateHandlersOf(Class, declared) {
       return afterHook(own.onPut.call(this, caller), (result) => {
         const returned = checkedResult('onPut', result)
         const lost =
-          returned && Object.keys(this).find((name) => this[name] !== undefined && !(name in returned))
+          returned &&
+          Object.keys(this).find((name) => this[name] !== undefined && !(name in returned))
         if (lost)
           throw invalidState(
             `onPut returned an object without the field ${lost}, and it would replace the whole state; to reply, use comet.answer(…), and to change the state, assign to or delete from this`
@@ -153,19 +156,24 @@ export function adapt(Class, name, methods, fields) {
   const run = (state, method, signature, args) => {
     while (args.length > signature[2] && args.at(-1) === undefined) args.pop()
     // Undefined if the arguments fit, -1 if their number is wrong, and otherwise the index of the first one with a wrong type.
-    const wrong = args.length < signature[1] || args.length > signature[2] ? -1 : signature[3]?.(args)
+    const wrong =
+      args.length < signature[1] || args.length > signature[2] ? -1 : signature[3]?.(args)
     if (wrong !== undefined) {
       const count = `${args.length} argument${args.length === 1 ? '' : 's'}`
       const given = wrong < 0 ? count : `a wrong value for ${wrongPart(signature, args, wrong)}`
       refuse('ARGUMENTS_INVALID', `${method}(${signature[0].join(', ')}) was called with ${given}`)
     }
     const result = own[method].apply(state, args)
-    return result instanceof Promise ? result.then((value) => shown(value, state)) : shown(result, state)
+    return result instanceof Promise
+      ? result.then((value) => shown(value, state))
+      : shown(result, state)
   }
 
   /** The signature of a method with senders, if they include the workflow of the run that calls. @param {string} method @param {Caller} caller */
   const forRun = (method, { object }) =>
-    object && senders[method]?.some((one) => one === '*' || object.startsWith(one + '/')) && received[method]
+    object &&
+    senders[method]?.some((one) => one === '*' || object.startsWith(one + '/')) &&
+    received[method]
 
   /** @type {Handlers} */
   const object = {

@@ -5,12 +5,18 @@
 
 // biome-ignore lint/suspicious/noShadowRestrictedNames: the bundle may declare these names, and has not initialised them yet
 const { Error, Object, Promise, Reflect, ReferenceError, Symbol, TypeError } = globalThis
-const { dispose, asyncDispose } = /** @type {Record<string, symbol>} */ (/** @type {unknown} */ (Symbol))
+const { dispose, asyncDispose } = /** @type {Record<string, symbol>} */ (
+  /** @type {unknown} */ (Symbol)
+)
 
 /** Defines properties as built-ins have them: not enumerable. @param {object} owner @param {Record<PropertyKey, unknown>} properties */
 const hide = (owner, properties) => {
   for (const key of Reflect.ownKeys(properties))
-    Object.defineProperty(owner, key, { value: properties[key], writable: true, configurable: true })
+    Object.defineProperty(owner, key, {
+      value: properties[key],
+      writable: true,
+      configurable: true
+    })
 }
 
 /** Not a class, because it can be called without `new`. @param {unknown} error @param {unknown} suppressed @param {unknown} message @returns {Error} */
@@ -32,7 +38,9 @@ const needFunction = (task) => {
 
 /** A later error hides the earlier one, and keeps it as `suppressed`. @type {(earlier: Failure, error: unknown) => Failure} */
 const failedWith = (earlier, error) => ({
-  thrown: earlier ? SuppressedError(error, earlier.thrown, 'An error was suppressed during disposal') : error
+  thrown: earlier
+    ? SuppressedError(error, earlier.thrown, 'An error was suppressed during disposal')
+    : error
 })
 
 /** @param {(() => unknown)[]} tasks */
@@ -124,7 +132,9 @@ const defineStack = (name, method, symbol) => {
     }
 
     [method]() {
-      return symbol === dispose ? disposeAll(this.#close()) : promiseOf(() => disposeInTurn(this.#close()))
+      return symbol === dispose
+        ? disposeAll(this.#close())
+        : promiseOf(() => disposeInTurn(this.#close()))
     }
   }
   hide(Stack.prototype, { [symbol]: Reflect.get(Stack.prototype, method) })

@@ -19,7 +19,11 @@ export function withHttp(Class, methods) {
       const response = await this.onRequest(new globalThis.Request(url, { method, headers, body }))
       if (!(response instanceof globalThis.Response))
         throw new TypeError('onRequest() has to return a Response')
-      return { status: response.status, headers: [...response.headers], body: await response.bytes() }
+      return {
+        status: response.status,
+        headers: [...response.headers],
+        body: await response.bytes()
+      }
     }
   })
   return methods

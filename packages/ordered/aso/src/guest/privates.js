@@ -92,7 +92,8 @@ export const mergeHandlerOf = (onMerge) =>
     for (const { state } of siblings) {
       linkPrivateFields(state)
       // A field that a sibling lacks stays absent if the hook picks that sibling.
-      for (const name of privateFieldKeys.keys()) if (!Object.hasOwn(state, name)) state[name] = undefined
+      for (const name of privateFieldKeys.keys())
+        if (!Object.hasOwn(state, name)) state[name] = undefined
     }
     const complete = veilPrivateFields(this)
     const result = onMerge.call(this, siblings, ...rest)

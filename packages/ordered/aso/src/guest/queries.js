@@ -40,7 +40,13 @@ const isSpelled = (object, operator) => Symbol.for(`halley.operator.${operator}`
 
 /** Refuses an object in place of a value, unless it is a condition that the author has written. @param {string} field @param {unknown} wanted */
 const checkSpelled = (field, wanted) => {
-  if (typeof wanted !== 'object' || wanted === null || wanted instanceof Date || Array.isArray(wanted)) return
+  if (
+    typeof wanted !== 'object' ||
+    wanted === null ||
+    wanted instanceof Date ||
+    Array.isArray(wanted)
+  )
+    return
   const used = QUERY_OPERATORS.filter((operator) => operator in wanted)
   const foreign = used.find((operator) => !isSpelled(wanted, operator))
   if (foreign !== undefined)
@@ -69,7 +75,9 @@ const checkConditions = (conditions, option) => {
         )
       for (const one of wanted) checkConditions(one, option)
     } else if (lacksValue(wanted))
-      throw misfit(`${field} is undefined in "${option}"; give it a value, or null, or leave it out`)
+      throw misfit(
+        `${field} is undefined in "${option}"; give it a value, or null, or leave it out`
+      )
     else checkSpelled(field, wanted)
 }
 
@@ -100,15 +108,15 @@ export const query = (Class, index, range) => ask('query', Class, index, range)
 
 /** @type {Query} */
 export const count = (Class, index, range) =>
-  /** @type {Promise<{ count: number, unindexed?: number }>} */ (ask('count', Class, index, range)).then(
-    ({ count, unindexed }) => {
-      if (unindexed)
-        globalThis.comet.log(
-          `count() leaves out the instances that the index ${index} cannot hold: ${unindexed}; "halley class status" names them`
-        )
-      return count
-    }
-  )
+  /** @type {Promise<{ count: number, unindexed?: number }>} */ (
+    ask('count', Class, index, range)
+  ).then(({ count, unindexed }) => {
+    if (unindexed)
+      globalThis.comet.log(
+        `count() leaves out the instances that the index ${index} cannot hold: ${unindexed}; "halley class status" names them`
+      )
+    return count
+  })
 
 /** Replaces the caller by a proxy that throws when a hidden property is used, and adds that to `needs`. @param {Caller} caller @param {string[]} hidden @param {string[]} needs */
 const hide = (caller, hidden, needs) => {
@@ -135,7 +143,8 @@ const hide = (caller, hidden, needs) => {
 export function withQueries(adapt, object, Class, name, definitions, functions) {
   // The adapter of methods checks the arguments.
   const Functions = /** @type {AuthorClass} */ (class {})
-  for (const one of Object.keys(functions)) Functions.prototype[one] = (...args) => Class[one](...args)
+  for (const one of Object.keys(functions))
+    Functions.prototype[one] = (...args) => Class[one](...args)
   const adapted = adapt(Functions, name, functions, { optional: [] })
 
   /** @param {State} state @param {Caller} caller */
@@ -155,12 +164,16 @@ export function withQueries(adapt, object, Class, name, definitions, functions) 
   }
 
   /** @param {Handlers} handlers @param {State} state @param {Caller} caller */
-  const describe = ({ onGet }, state, caller) => /** @type {Description} */ (onGet.call(state, caller))
+  const describe = ({ onGet }, state, caller) =>
+    /** @type {Description} */ (onGet.call(state, caller))
 
   const { onGet } = object
   object.onGet = function (caller) {
     // The empty call `[]` asks for a description of the class (class.js).
-    if (/** @type {{ length?: number }} */ (caller.payload)?.length === 0 && Array.isArray(caller.payload))
+    if (
+      /** @type {{ length?: number }} */ (caller.payload)?.length === 0 &&
+      Array.isArray(caller.payload)
+    )
       return {
         ...describe({ onGet }, this, caller),
         indexes: definitions,

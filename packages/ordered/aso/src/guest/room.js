@@ -148,7 +148,8 @@ function roomOptionsOf({ prototype, ordered = !prototype.onMerge, roomOptions = 
   if (!ordered)
     throw new TypeError('a room is ordered, so its class cannot have an onMerge or ordered = false')
   /** @param {number} value @param {number} least @param {number} most */
-  const isWithin = (value, least, most) => Number.isInteger(value) && value >= least && value <= most
+  const isWithin = (value, least, most) =>
+    Number.isInteger(value) && value >= least && value <= most
   const isInRange = isWithin(maxConnections, 1, allowed) && isWithin(graceMs, 0, ROOM_GRACE_MS)
   if (!isInRange || typeof presence !== 'boolean' || Object.keys(unknown).length > 0)
     throw new TypeError(
@@ -166,7 +167,11 @@ function awayConnectionOf(user) {
 /** Equal for equal stored values. @param {unknown} info */
 function textOf(info) {
   return JSON.stringify(info, (_, value) =>
-    value instanceof Map || value instanceof Set ? [...value] : typeof value === 'bigint' ? `${value}` : value
+    value instanceof Map || value instanceof Set
+      ? [...value]
+      : typeof value === 'bigint'
+        ? `${value}`
+        : value
   )
 }
 
@@ -186,7 +191,8 @@ function actAsUser(caller, connection) {
 }
 
 /** Wraps each value that onJoin returns (../classes/joins.ts). @param {unknown} value @returns {unknown} */
-export const joinVerdict = (value) => (value instanceof Promise ? value.then(joinVerdict) : (value ?? null))
+export const joinVerdict = (value) =>
+  value instanceof Promise ? value.then(joinVerdict) : (value ?? null)
 
 /** @param {AuthorClass} Class @param {Signatures} methods @param {(methods: Signatures) => Handlers} adapt */
 export function withRoom(Class, methods, adapt) {
@@ -210,7 +216,9 @@ export function withRoom(Class, methods, adapt) {
           'the room has refused this client, because onJoin returned a falsy value; true or an object admits'
         )
       if (info === state)
-        throw new TypeError('onJoin has returned this, which would show the state to all who have joined')
+        throw new TypeError(
+          'onJoin has returned this, which would show the state to all who have joined'
+        )
       // The hook may have disconnected it.
       if (info !== undefined && info !== true && roomRows('get', CONNECTIONS_TABLE + stored.id))
         roomRows('put', CONNECTIONS_TABLE + stored.id, { ...stored, info })
@@ -283,20 +291,27 @@ export function withRoom(Class, methods, adapt) {
     const next = graceMs > 0 ? { ...stored, id: [...stored.id].reverse().join('') } : stored
     const connection = shownConnection(next)
     Object.assign(caller, { watching: true })
-    return then(leave(state, caller, stored.id, 'lost', graceMs > 0 ? connection : undefined), () => {
-      roomRows('put', CONNECTIONS_TABLE + next.id, next)
-      roomCallers.set(caller, connection)
-      return then(admit(state, next, [connection, ...args]), () => {
-        const admitted = roomRows('get', CONNECTIONS_TABLE + next.id)
-        if (!admitted || textOf(admitted.info) !== textOf(info))
-          throw roomError('NOT_JOINED', 'a check of the connection has given other info than its join')
-      })
-    })
+    return then(
+      leave(state, caller, stored.id, 'lost', graceMs > 0 ? connection : undefined),
+      () => {
+        roomRows('put', CONNECTIONS_TABLE + next.id, next)
+        roomCallers.set(caller, connection)
+        return then(admit(state, next, [connection, ...args]), () => {
+          const admitted = roomRows('get', CONNECTIONS_TABLE + next.id)
+          if (!admitted || textOf(admitted.info) !== textOf(info))
+            throw roomError(
+              'NOT_JOINED',
+              'a check of the connection has given other info than its join'
+            )
+        })
+      }
+    )
   }
 
   /** Begins the grace period of a connection that has not left on purpose. Returns whether it has one. @param {string} id @param {unknown} reason */
   const beginGrace = (id, reason) => {
-    const stored = graceMs > 0 && reason !== 'left' ? roomRows('get', CONNECTIONS_TABLE + id) : undefined
+    const stored =
+      graceMs > 0 && reason !== 'left' ? roomRows('get', CONNECTIONS_TABLE + id) : undefined
     if (stored && stored.graceMs === undefined)
       roomRows('put', CONNECTIONS_TABLE + id, { ...stored, gateway: NO_GATEWAY, graceMs, reason })
     return stored !== undefined

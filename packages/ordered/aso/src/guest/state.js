@@ -4,14 +4,21 @@ import { MIGRATION_TIMER, MIGRATIONS_FIELD, WARNING_PREFIX } from './host.js'
 import { storedFormOf } from './privates.js'
 
 /** @param {unknown} value @returns {value is State} */
-export const isRecord = (value) => typeof value === 'object' && value !== null && !Array.isArray(value)
+export const isRecord = (value) =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
 
 /** @param {string} message */
-export const invalidState = (message) => Object.assign(new Error(message), { code: 'VALUE_INVALID' })
+export const invalidState = (message) =>
+  Object.assign(new Error(message), { code: 'VALUE_INVALID' })
 
 /** Sets a field without running a setter of the class. @param {State} state @param {string} field @param {unknown} value */
 export const defineField = (state, field, value) =>
-  Object.defineProperty(state, field, { value, enumerable: true, writable: true, configurable: true })
+  Object.defineProperty(state, field, {
+    value,
+    enumerable: true,
+    writable: true,
+    configurable: true
+  })
 
 /** Keeps the progress of migrations out of `Object.keys` and `{ ...this }`, as the sandbox does in other events. @param {State} state @param {unknown} value */
 export const hideProgress = (state, value) =>
@@ -76,7 +83,9 @@ export const checkDefined = (hook, state, valued) => {
   const field = valued.find((field) => Object.hasOwn(state, field) && state[field] === undefined)
   if (field === undefined) return
   const cause =
-    hook === 'onPut' ? 'a caller who has not signed has no user' : 'it runs again at each later deploy'
+    hook === 'onPut'
+      ? 'a caller who has not signed has no user'
+      : 'it runs again at each later deploy'
   throw invalidState(
     `${hook} left undefined in the field ${field}, which has an initial value; check the value before you assign it (${cause}), or declare the field as optional`
   )

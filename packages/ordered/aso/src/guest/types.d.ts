@@ -6,7 +6,8 @@ export type State = Record<string, unknown>
 
 export type Method = (this: unknown, ...args: unknown[]) => unknown
 
-type Hook = `on${'Get' | 'Put' | 'Update' | 'Upgrade' | 'Message' | 'Timer' | 'Merge' | 'Join' | 'Leave'}`
+type Hook =
+  `on${'Get' | 'Put' | 'Update' | 'Upgrade' | 'Message' | 'Timer' | 'Merge' | 'Join' | 'Leave'}`
 
 export type Prototype = Partial<Record<Hook, Method>> & Record<string, Method>
 

@@ -46,7 +46,8 @@ const copyOfValue = (value) => {
   if (value instanceof Map) return /** @type {never} */ (new Map(copyOfValue([...value])))
   if (value instanceof Set) return /** @type {never} */ (new Set(copyOfValue([...value])))
   const result = /** @type {typeof value} */ (Array.isArray(value) ? value.slice() : { ...value })
-  for (const name in result) if (typeof result[name] === 'object') result[name] = copyOfValue(result[name])
+  for (const name in result)
+    if (typeof result[name] === 'object') result[name] = copyOfValue(result[name])
   return result
 }
 
@@ -61,8 +62,13 @@ const instanceHasRows = () => {
 /** The method or accessor of this name. @param {AuthorClass} Class @param {string} name */
 const classMember = (Class, name) => {
   const key = keyOfMember(name)
-  for (let at = Class.prototype; at !== null && at !== Object.prototype; at = Object.getPrototypeOf(at))
-    if (Object.hasOwn(at, key) && name !== 'constructor') return Object.getOwnPropertyDescriptor(at, key)
+  for (
+    let at = Class.prototype;
+    at !== null && at !== Object.prototype;
+    at = Object.getPrototypeOf(at)
+  )
+    if (Object.hasOwn(at, key) && name !== 'constructor')
+      return Object.getOwnPropertyDescriptor(at, key)
 }
 
 /**
@@ -90,11 +96,24 @@ const answerTrial = (Class, { optional, initialised }, state) => {
   for (const field of Object.keys(fields))
     if (!valued.includes(field)) (fields[field] === undefined ? empty : valued).push(field)
   const setters = privateMethodNames().filter((name) => classMember(Class, name)?.set)
-  for (let at = Class.prototype; at !== null && at !== Object.prototype; at = Object.getPrototypeOf(at))
-    for (const name of Object.getOwnPropertyNames(at)) if (classMember(Class, name)?.set) setters.push(name)
+  for (
+    let at = Class.prototype;
+    at !== null && at !== Object.prototype;
+    at = Object.getPrototypeOf(at)
+  )
+    for (const name of Object.getOwnPropertyNames(at))
+      if (classMember(Class, name)?.set) setters.push(name)
   const hasOnUpgrade = !!(Class.prototype.onUpgrade ?? migrationHooksOf(Class).adapt)
   const upgradeSource = Class.prototype.onUpgrade?.toString().slice(0, 8_192).toWellFormed()
-  globalThis.comet.answer({ valued, empty, optional, setters, hasOnUpgrade, upgradeSource, failure })
+  globalThis.comet.answer({
+    valued,
+    empty,
+    optional,
+    setters,
+    hasOnUpgrade,
+    upgradeSource,
+    failure
+  })
 }
 
 /**
@@ -144,7 +163,9 @@ const checkReturningFields = (state, initial, { lost, converted = [], unkept = [
   for (const field of unkept)
     if (!Object.hasOwn(state, field) && Object.hasOwn(initial, field) && !instanceHasRows()) {
       defineField(state, field, initial[field])
-      logWarning(`the field ${field} is back, and begins again with its initial value; set it in onUpgrade`)
+      logWarning(
+        `the field ${field} is back, and begins again with its initial value; set it in onUpgrade`
+      )
     }
   for (const field of lost)
     if (!Object.hasOwn(state, field))
@@ -190,7 +211,8 @@ export const upgradeHandlerOf = (Class, declared) => {
         kept[field] = Object.hasOwn(state, field) ? state[field] : copyOfValue(kept[field])
     replaceFields(state, kept)
     if (progress) hideProgress(state, progress)
-    for (const field of added) if (Object.hasOwn(initial, field)) defineField(state, field, initial[field])
+    for (const field of added)
+      if (Object.hasOwn(initial, field)) defineField(state, field, initial[field])
     for (const [from, to] of renamed)
       if (Object.hasOwn(state, from)) defineField(state, to, state[from])
       else delete state[to]
@@ -216,7 +238,8 @@ export const upgradeHandlerOf = (Class, declared) => {
       checkKeptFields(declared, state, returned, plan)
       const valued = (declared.initialised ?? []).filter(
         (field) =>
-          !declared.optional.includes(field) && (!added.includes(field) || initial[field] !== undefined)
+          !declared.optional.includes(field) &&
+          (!added.includes(field) || initial[field] !== undefined)
       )
       checkDefined('onUpgrade', returned, valued)
       const next = Object.isExtensible(returned) ? returned : { ...returned }
@@ -235,7 +258,8 @@ export const upgradeHandlerOf = (Class, declared) => {
     const payload = caller?.payload
     if (caller && payload !== undefined) delete caller.payload
     if (payload === TRIAL_PAYLOAD) return answerTrial(Class, declared, this)
-    if (!isRecord(previous) && !own.onUpgrade) throw invalidState('the previous state is not an object')
+    if (!isRecord(previous) && !own.onUpgrade)
+      throw invalidState('the previous state is not an object')
     const plan = /** @type {UpgradePlan | undefined} */ (payload)
     if (plan?.added) return upgrade(this, { ...this }, previous, plan, caller)
     const initial = constructFields(Class)

@@ -62,7 +62,9 @@ export interface RoomHandle<T = AnyClass> extends AsyncDisposable {
   setPresence(presence: PresenceOf<T>): void
   /** The methods of the instance, called as this connection. A call waits while the status is `joining`. */
   readonly call: {
-    readonly [Name in keyof Methods<T>]: Methods<T>[Name] extends (...args: infer Args) => infer Result
+    readonly [Name in keyof Methods<T>]: Methods<T>[Name] extends (
+      ...args: infer Args
+    ) => infer Result
       ? (...args: Args) => Result
       : never
   }
@@ -163,7 +165,12 @@ export interface RoomTransport {
    * @param waits if true, the link does not join. It only reports `lost` when the refusing `onJoin`, or something that it has read, changes
    * @throws if the presence is invalid
    */
-  join(presence: unknown, hear: (update: RoomUpdate) => void, dropCalls: () => void, waits?: true): RoomLink
+  join(
+    presence: unknown,
+    hear: (update: RoomUpdate) => void,
+    dropCalls: () => void,
+    waits?: true
+  ): RoomLink
   /** @throws if the value is no valid presence */
   check(presence: unknown): void
   /**
@@ -371,9 +378,14 @@ class Handle {
     const { signal } = this.#pause
     // A reconnect is routine, so it shows no error.
     const isRoutine = isLost && (this.status === 'joined' || recovery === 'now')
-    this.#show(isTemporary && this.status !== 'left' ? 'joining' : 'left', isRoutine ? this.error : error)
+    this.#show(
+      isTemporary && this.status !== 'left' ? 'joining' : 'left',
+      isRoutine ? this.error : error
+    )
     const paused = this.#transport.backOff(this.#failures++, update, signal)
-    const mayJoin = await (hasReadOthers && !signal.aborted ? this.#untilReadsChange(paused, signal) : paused)
+    const mayJoin = await (hasReadOthers && !signal.aborted
+      ? this.#untilReadsChange(paused, signal)
+      : paused)
     if (signal.aborted) return
     if (mayJoin) this.#join()
     else this.#show('left', error)

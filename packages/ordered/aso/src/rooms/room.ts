@@ -70,12 +70,18 @@ declare const TYPES: unique symbol
  * @typeParam Presence the value that each client shows to the others. Clients can send anything, so the type is only an expectation
  * @typeParam Info what `onJoin` returns, and so the `info` of the connections in `this.room`
  */
-export class Room<Events extends object = Record<string, unknown>, Presence = unknown, Info = unknown> {
+export class Room<
+  Events extends object = Record<string, unknown>,
+  Presence = unknown,
+  Info = unknown
+> {
   declare readonly [TYPES]?: { readonly events: Events; readonly presence: Presence }
 
   /** The connections of this instance, and the functions that send events to them. */
   protected get room(): RoomContext<Events, Info> {
-    throw new TypeError('this.room exists only in the sandbox; run the class with halley-dht/testing')
+    throw new TypeError(
+      'this.room exists only in the sandbox; run the class with halley-dht/testing'
+    )
   }
 }
 
@@ -85,10 +91,13 @@ type TypesOf<T> = typeof TYPES extends keyof T
 
 export type EventsOf<T> = TypesOf<T> extends { readonly events: infer Events } ? Events : never
 
-export type PresenceOf<T> = TypesOf<T> extends { readonly presence: infer Presence } ? Presence : never
+export type PresenceOf<T> =
+  TypesOf<T> extends { readonly presence: infer Presence } ? Presence : never
 
 /** What the class's `onJoin` takes after the connection. */
-export type JoinArgumentsOf<T> = T extends { onJoin(connection: never, ...args: infer Args): unknown }
+export type JoinArgumentsOf<T> = T extends {
+  onJoin(connection: never, ...args: infer Args): unknown
+}
   ? Args
   : unknown[]
 

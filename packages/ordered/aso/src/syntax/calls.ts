@@ -78,12 +78,14 @@ export class Calls {
       for (const child of childrenOf(node)) runs.push([child, through])
       for (const { callee, operands } of invocationsBy(node)) {
         const value = this.#valueOf(callee)
-        const isGetter = value?.kind === 'function' && 'kind' in value.node && value.node.kind === 'get'
+        const isGetter =
+          value?.kind === 'function' && 'kind' in value.node && value.node.kind === 'get'
         if (callee === node && !isGetter) continue
         if (value?.kind === 'global') found.push({ path: value.path, at: node, operands, through })
         const isSpread = operands?.some(({ type }) => type === 'SpreadElement')
         const count = operands === undefined || isSpread ? Infinity : operands.length
-        for (const run of this.#enter(value, count, through || lastNameIn(callee), entered)) runs.push(run)
+        for (const run of this.#enter(value, count, through || lastNameIn(callee), entered))
+          runs.push(run)
       }
     }
     return found
@@ -97,13 +99,20 @@ export class Calls {
   }
 
   /** What a call with `count` arguments runs, apart from what earlier calls have run. */
-  #enter(value: Value | undefined, count: number, through: string, entered: Map<Node, number>): Run[] {
+  #enter(
+    value: Value | undefined,
+    count: number,
+    through: string,
+    entered: Map<Node, number>
+  ): Run[] {
     if (value?.kind === 'class')
       return value.chain.flatMap((one) => {
         if (entered.has(one)) return []
         entered.set(one, 0)
         const members = [...this.#layerOf(one.body, false).values()]
-        const fields = members.filter((member) => !isFunction(member)).map((field): Run => [field, through])
+        const fields = members
+          .filter((member) => !isFunction(member))
+          .map((field): Run => [field, through])
         const construct = this.#memberOf(this.#instanceOf([one]), 'constructor')
         return [...fields, ...this.#enter(construct, count, through, entered)]
       })
@@ -163,7 +172,9 @@ export class Calls {
           ? this.#valueOf(own.get('__proto__') as Node, depth)
           : undefined
         if (prototype?.kind === 'global') return prototype
-        const spread = node.properties.flatMap((one) => (one.type === 'SpreadElement' ? one.argument : []))
+        const spread = node.properties.flatMap((one) =>
+          one.type === 'SpreadElement' ? one.argument : []
+        )
         return this.#assigned(spread, depth, [own])
       }
       case 'ClassDeclaration':
@@ -177,7 +188,9 @@ export class Calls {
       case 'NewExpression': {
         const made = this.#valueOf(node.callee, depth)
         if (made?.kind === 'class') return this.#instanceOf(made.chain)
-        return made?.kind === 'global' ? { kind: 'global', path: `${made.path}.prototype` } : undefined
+        return made?.kind === 'global'
+          ? { kind: 'global', path: `${made.path}.prototype` }
+          : undefined
       }
       case 'CallExpression':
         return this.#resultOf(node.callee, node.arguments, depth)
@@ -193,10 +206,13 @@ export class Calls {
     const whole = source && this.#valueOf(source, depth)
     if (source === undefined || !isPart) return whole
     const declarator = this.#scopes.parentOf(source)
-    if (declarator?.type !== 'VariableDeclarator' || declarator.id.type !== 'ObjectPattern') return undefined
+    if (declarator?.type !== 'VariableDeclarator' || declarator.id.type !== 'ObjectPattern')
+      return undefined
     const { properties } = declarator.id
     const byVariable = this.#layers.getOrInsertComputed(declarator.id, () => {
-      return new Map(properties.flatMap((one) => ('key' in one ? [[lastNameIn(one.value), one.key]] : [])))
+      return new Map(
+        properties.flatMap((one) => ('key' in one ? [[lastNameIn(one.value), one.key]] : []))
+      )
     })
     const key = byVariable.get(node.name)
     return key && this.#memberOf(whole, lastNameIn(key), depth)
@@ -220,7 +236,9 @@ export class Calls {
     const result = last?.type === 'ReturnStatement' ? last.argument : last
     if (!result) return undefined
     const isIdentity =
-      result.type === 'Identifier' && params[0]?.type === 'Identifier' && params[0].name === result.name
+      result.type === 'Identifier' &&
+      params[0]?.type === 'Identifier' &&
+      params[0].name === result.name
     return isIdentity ? first && this.#valueOf(first, depth) : this.#valueOf(result, depth)
   }
 
@@ -247,7 +265,12 @@ export class Calls {
     })
   }
 
-  #memberOf(holder: Value | undefined, name: string, depth = 0, isReceiver = true): Value | undefined {
+  #memberOf(
+    holder: Value | undefined,
+    name: string,
+    depth = 0,
+    isReceiver = true
+  ): Value | undefined {
     if (holder === undefined || holder.kind === 'function') return undefined
     if (holder.kind === 'global') return globalAt(holder.path, name)
     const { layers } = holder.kind === 'class' ? this.#instanceOf(holder.chain, true) : holder
@@ -265,7 +288,9 @@ function globalAt(path: string, name: string): Value {
 }
 
 /** What an expression may invoke: a call its callee and its callbacks, and the read of a member its getter. */
-function invocationsBy(node: Node): { readonly callee: Node; readonly operands?: readonly Node[] }[] {
+function invocationsBy(
+  node: Node
+): { readonly callee: Node; readonly operands?: readonly Node[] }[] {
   if ('property' in node) return [{ callee: node, operands: [] }]
   if (!('callee' in node && 'arguments' in node)) return []
   const { callee, arguments: operands } = node
@@ -273,6 +298,10 @@ function invocationsBy(node: Node): { readonly callee: Node; readonly operands?:
   if (lastNameIn(callee) === '__name') return []
   const callbacks = operands.map((operand) => ({ callee: operand }))
   const form = callee.type === 'MemberExpression' ? lastNameIn(callee) : ''
-  if (!isMember(callee) || (form !== 'call' && form !== 'apply')) return [{ callee, operands }, ...callbacks]
-  return [{ callee: callee.object, ...(form === 'call' && { operands: operands.slice(1) }) }, ...callbacks]
+  if (!isMember(callee) || (form !== 'call' && form !== 'apply'))
+    return [{ callee, operands }, ...callbacks]
+  return [
+    { callee: callee.object, ...(form === 'call' && { operands: operands.slice(1) }) },
+    ...callbacks
+  ]
 }

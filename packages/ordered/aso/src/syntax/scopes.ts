@@ -48,7 +48,9 @@ export class Scopes {
     walk(program, (node, parent) => {
       const outer = this.#places.get(parent)?.around
       const around =
-        parent && isScope(parent) ? { scope: parent, outer, length: 1 + (outer?.length ?? 0) } : outer
+        parent && isScope(parent)
+          ? { scope: parent, outer, length: 1 + (outer?.length ?? 0) }
+          : outer
       this.#places.set(node, { parent, around })
       this.depth = Math.max(this.depth, around?.length ?? 0)
       this.#read(node, parent)
@@ -78,7 +80,8 @@ export class Scopes {
   /** Whether a name certainly has a value that passes the test. That is not so if anything assigns to it, or if its declarations differ. */
   holds(node: Node, test: (value: Node) => boolean): boolean {
     const declarations = this.declarationsOf(node)
-    const isChanged = (scope: Node) => this.#assigned.get(nameOf(node))?.some((one) => isWithin(one, scope))
+    const isChanged = (scope: Node) =>
+      this.#assigned.get(nameOf(node))?.some((one) => isWithin(one, scope))
     return (
       declarations.length > 0 &&
       declarations.every(
@@ -102,11 +105,20 @@ export class Scopes {
     if (node.type === 'CatchClause') this.#declare(namesIn(node.param), node)
     if (isFunction(node)) this.#declare(node.params.flatMap(namesIn), node)
     if (node.type === 'ClassProperty') this.#declare([`.${keyOf(node)}`], this.#program, node.value)
-    if (node.type === 'ClassMethod' || node.type === 'ClassPrivateMethod' || node.type === 'ObjectMethod')
+    if (
+      node.type === 'ClassMethod' ||
+      node.type === 'ClassPrivateMethod' ||
+      node.type === 'ObjectMethod'
+    )
       this.#declare([`.${keyOf(node)}`], this.#program, node.kind === 'method' ? node : null)
   }
 
-  #declare(names: readonly string[], scope = this.#program, source?: Node | null, isPart = false): void {
+  #declare(
+    names: readonly string[],
+    scope = this.#program,
+    source?: Node | null,
+    isPart = false
+  ): void {
     for (const name of names) {
       const byScope = this.#declarations.get(name) ?? new Map<Node, Declaration[]>()
       const declarations = byScope.get(scope) ?? []

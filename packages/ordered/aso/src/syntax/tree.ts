@@ -1,6 +1,11 @@
 // Reads Babel's syntax trees, for the bundler, the compilers and the linter. The console runs the linter, so nothing here needs Node.js.
 import { parse } from '@babel/parser'
-import type { Function as FunctionNode, MemberExpression, Node, OptionalMemberExpression } from '@babel/types'
+import type {
+  Function as FunctionNode,
+  MemberExpression,
+  Node,
+  OptionalMemberExpression
+} from '@babel/types'
 
 /** The syntax tree of JavaScript, such as what esbuild has written. Faults in it are for the sandbox to report. */
 export function parseOutput(code: string): Node {

@@ -19,7 +19,13 @@ export const WORKFLOW_BANNER = `${WORKFLOW_LINE}var comet=${WORKFLOW_COMET};`
 /** The groups of sandbox globals that a workflow asks for. Intl is left out: its data differs between versions of Node.js, and a replay may run anywhere. */
 export function workflowGroups(groups: readonly string[]): string[] {
   return [
-    ...new Set([...groups.filter((group) => group !== 'intl'), 'events', 'execution', 'journal', 'run'])
+    ...new Set([
+      ...groups.filter((group) => group !== 'intl'),
+      'events',
+      'execution',
+      'journal',
+      'run'
+    ])
   ]
 }
 

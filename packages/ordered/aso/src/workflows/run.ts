@@ -224,7 +224,8 @@ export function runOf<W extends Workflow = AnyWorkflow>(
     return retry(call, {
       sleep,
       pauseAfter: (error, retries) => {
-        if ((error as { code?: unknown }).code !== 'RUN_UNKNOWN' || waitedMs >= patienceMs) return 'give up'
+        if ((error as { code?: unknown }).code !== 'RUN_UNKNOWN' || waitedMs >= patienceMs)
+          return 'give up'
         const pauseMs = backoffMs(retries, 10, 500)
         waitedMs += pauseMs
         return pauseMs
@@ -237,7 +238,8 @@ export function runOf<W extends Workflow = AnyWorkflow>(
       if (seen.error?.code === 'RUN_FORBIDDEN') throw seen.error
       if (seen.error?.code === 'RUN_UNKNOWN' && seen.value === undefined) continue
       yield seen
-      if (seen.error === undefined ? seen.value.endedAt !== undefined : FINAL.test(seen.error.code)) return
+      if (seen.error === undefined ? seen.value.endedAt !== undefined : FINAL.test(seen.error.code))
+        return
     }
   }
 
@@ -247,16 +249,24 @@ export function runOf<W extends Workflow = AnyWorkflow>(
       if (value?.endedAt !== undefined) return value
     }
     parts.signal?.throwIfAborted()
-    throw parts.error({ code: 'STOPPING', message: 'the node or the client was closed before the run ended' })
+    throw parts.error({
+      code: 'STOPPING',
+      message: 'the node or the client was closed before the run ended'
+    })
   }
 
   async function result(): Promise<unknown> {
     const status = await known(lastStatus, PATIENCE.result)
-    if (status.error !== undefined) throw parts.error(endingError(status.error, status.cleanupError))
+    if (status.error !== undefined)
+      throw parts.error(endingError(status.error, status.cleanupError))
     return status.result
   }
 
-  function checkOptions<Options>(method: string, options: object, names: OptionNames<Options>): void {
+  function checkOptions<Options>(
+    method: string,
+    options: object,
+    names: OptionNames<Options>
+  ): void {
     const message = unknownOption(`run.${method}`, options, names)
     if (message !== undefined) throw parts.error({ code: 'REQUEST_INVALID', message })
   }
@@ -288,7 +298,8 @@ export type EndingError = RunError & { readonly cleanupError?: string }
 
 export function endingError(error: RunError, cleanup: RunError | undefined): EndingError {
   if (cleanup === undefined) return error
-  const remark = error.code === 'RUN_CANCELLED' ? `; its cleanup has failed: ${cleanup.message}` : ''
+  const remark =
+    error.code === 'RUN_CANCELLED' ? `; its cleanup has failed: ${cleanup.message}` : ''
   return { ...error, message: error.message + remark, cleanupError: cleanup.code }
 }
 

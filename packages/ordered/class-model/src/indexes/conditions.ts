@@ -23,7 +23,9 @@ export function spansOfRange(definition: IndexDefinition, range: IndexRange): Sp
       throw invalid(`${field} has "in", so it can have no bounds in "where"`)
     const values = listedValues(field, wanted.in)
     if (combinations.length * values.length > INDEX_LIMITS.listed)
-      throw invalid(`the lists in "where" have more than ${INDEX_LIMITS.listed} combinations of values`)
+      throw invalid(
+        `the lists in "where" have more than ${INDEX_LIMITS.listed} combinations of values`
+      )
     // An empty list selects nothing, but mistakes in the other fields are still reported.
     isEmpty ||= values.length === 0
     combinations = combinations.flatMap((one) =>
@@ -46,7 +48,9 @@ export function isInSpan(position: string, { after, before }: Span): boolean {
 function listedValues(field: string, list: unknown): IndexValue[] {
   if (!Array.isArray(list)) throw invalid(`"in" of ${field} must be an array of values`)
   if (list.length > INDEX_LIMITS.listed)
-    throw invalid(`"in" of ${field} has ${list.length} values; at most ${INDEX_LIMITS.listed} are allowed`)
+    throw invalid(
+      `"in" of ${field} has ${list.length} values; at most ${INDEX_LIMITS.listed} are allowed`
+    )
   // Each value is checked here, because `spanOfRange` would take an object for bounds.
   for (const value of list) checkedKey(field, value, undefined, 0)
   return list
@@ -58,7 +62,10 @@ type Keys = readonly string[]
 type Test = (keysOf: (field: string) => Keys) => boolean
 
 /** Checks a filter from an untrusted source, and returns its test. @throws ModelError REQUEST_INVALID */
-export function compileFilter(definition: IndexDefinition, filter: unknown): (item: IndexItem) => boolean {
+export function compileFilter(
+  definition: IndexDefinition,
+  filter: unknown
+): (item: IndexItem) => boolean {
   const { key, with: carried = [], types = {} } = definition
   const known = [...new Set([...key, ...carried])]
   let conditions = 0
@@ -68,7 +75,8 @@ export function compileFilter(definition: IndexDefinition, filter: unknown): (it
   }
 
   const testOfFields = (fields: unknown): Test => {
-    if (!isPlainObject(fields)) throw invalid('a filter must be an object, such as { status: "open" }')
+    if (!isPlainObject(fields))
+      throw invalid('a filter must be an object, such as { status: "open" }')
     const tests = Object.entries(fields).map(([field, wanted]): Test => {
       if (field === 'or' && Array.isArray(wanted)) {
         const alternatives = wanted.map((one) => {
@@ -109,7 +117,8 @@ export function compileFilter(definition: IndexDefinition, filter: unknown): (it
     if (!Object.hasOwn(types, field) && bounds.prefix === undefined && given.every(dateOfText))
       readings.push(testWith((value) => keyOf(dateOfText(value) ?? value)))
     const asksForValue = values !== undefined || given.length > 0
-    return (keys) => (!asksForValue || readings.some((test) => keys.some(test))) && !isExcluded?.(keys)
+    return (keys) =>
+      (!asksForValue || readings.some((test) => keys.some(test))) && !isExcluded?.(keys)
   }
 
   const test = testOfFields(filter)
@@ -132,5 +141,7 @@ export function dateOfText(value: unknown): Date | undefined {
 /** The keys of a field's value. A value that cannot be a key, such as an object, gives none: it equals no value and lies in no range. */
 function keysOfValue(value: Value = null): Keys {
   const items = value instanceof Set ? contentOf(value) : Array.isArray(value) ? value : [value]
-  return items.flatMap((item) => (indexTypeOf(item) === undefined ? [] : fieldKey(item as IndexValue)))
+  return items.flatMap((item) =>
+    indexTypeOf(item) === undefined ? [] : fieldKey(item as IndexValue)
+  )
 }

@@ -202,14 +202,17 @@ export function declaredTypes({ key, types = {} }: IndexDefinition): KeyTypes {
 
 /** Checks definitions from an untrusted source. @throws ModelError REQUEST_INVALID */
 export function parseIndexDefinitions(value: unknown): IndexDefinitions {
-  if (!isPlainObject(value)) throw new ModelError('REQUEST_INVALID', 'the indexes must be an object')
+  if (!isPlainObject(value))
+    throw new ModelError('REQUEST_INVALID', 'the indexes must be an object')
   const all = Object.entries(value)
   if (all.length > INDEX_LIMITS.indexes)
     throw new ModelError(
       'REQUEST_INVALID',
       `a class may have ${INDEX_LIMITS.indexes} indexes, not ${all.length}`
     )
-  return Object.fromEntries(all.map(([name, definition]) => [name, parseIndexDefinition(name, definition)]))
+  return Object.fromEntries(
+    all.map(([name, definition]) => [name, parseIndexDefinition(name, definition)])
+  )
 }
 
 /** @throws ModelError REQUEST_INVALID */
@@ -218,7 +221,9 @@ export function parseIndexDefinition(name: string, value: unknown): IndexDefinit
     throw new ModelError('REQUEST_INVALID', `the index ${JSON.stringify(name.slice(0, 80))} ${why}`)
   }
   if (!/^[a-z]\w{0,63}$/i.test(name))
-    refuse('needs a name of up to 64 ASCII letters, digits and underscores, which begins with a letter')
+    refuse(
+      'needs a name of up to 64 ASCII letters, digits and underscores, which begins with a letter'
+    )
   if (!isPlainObject(value)) return refuse("must be an object such as { key: ['score'] }")
   const { key, where, with: carried, unique = false, types, ...rest } = value
   for (const other of Object.keys(rest))
@@ -228,13 +233,19 @@ export function parseIndexDefinition(name: string, value: unknown): IndexDefinit
   const fields = (list: unknown, what: string, least: number, most: number): string[] => {
     if (!Array.isArray(list) || list.length < least || list.length > most)
       return refuse(`needs a list of ${least} to ${most} fields in "${what}"`)
-    if (!list.every(isFieldName)) refuse(`has something in "${what}" that is not the name of a field`)
+    if (!list.every(isFieldName))
+      refuse(`has something in "${what}" that is not the name of a field`)
     if (new Set(list).size < list.length) refuse(`has a field twice in "${what}"`)
     return [...list]
   }
   const keyFields = fields(key, 'key', 1, INDEX_LIMITS.keyFields)
   if (where !== undefined)
-    fields(isPlainObject(where) ? Object.keys(where) : [where], 'where', 1, INDEX_LIMITS.otherFields)
+    fields(
+      isPlainObject(where) ? Object.keys(where) : [where],
+      'where',
+      1,
+      INDEX_LIMITS.otherFields
+    )
   if (isPlainObject(where) && !Object.values(where).every(isConstant))
     refuse('can compare a field in "where" only with null, a boolean, a number or a short text')
   const isTyped = ([field, type]: [string, unknown]): boolean =>
@@ -255,9 +266,13 @@ function isFieldName(name: unknown): boolean {
 }
 
 function isShortText(text: unknown): text is string {
-  return typeof text === 'string' && text.length <= INDEX_LIMITS.nameCharacters && text.isWellFormed()
+  return (
+    typeof text === 'string' && text.length <= INDEX_LIMITS.nameCharacters && text.isWellFormed()
+  )
 }
 
 function isConstant(value: unknown): boolean {
-  return value === null || typeof value === 'boolean' || Number.isFinite(value) || isShortText(value)
+  return (
+    value === null || typeof value === 'boolean' || Number.isFinite(value) || isShortText(value)
+  )
 }

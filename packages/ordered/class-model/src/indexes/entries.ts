@@ -55,7 +55,10 @@ export const POSITION_BYTES = INDEX_LIMITS.keyBytes + ID_BYTES + HASH_DIGITS
 export const ENTRY_VALUE_BYTES = INDEX_LIMITS.withBytes + KEY_BYTES + 16
 
 /** The id of an index. All definitions of a class that give the same entries have the same id. */
-export function indexId(className: string, { key, where, with: carried = [] }: IndexDefinition): string {
+export function indexId(
+  className: string,
+  { key, where, with: carried = [] }: IndexDefinition
+): string {
   const condition = typeof where === 'object' ? Object.entries(where).sort() : where
   return sha256(JSON.stringify([className, key, condition, carried])).slice(0, 16)
 }
@@ -130,9 +133,11 @@ export class Indexer {
     let found: readonly Value[] | ReadonlySet<Value> | undefined
     for (const path of this.#key) {
       let value: Value | undefined = fields
-      for (let at = 0; at < path.length && !isList(value); at++) value = propertyOf(value, path[at] as string)
+      for (let at = 0; at < path.length && !isList(value); at++)
+        value = propertyOf(value, path[at] as string)
       if (!isList(value) || value === found) continue
-      if (found !== undefined) throw new Unindexable(`${path.join('.')} is a second list in the key`)
+      if (found !== undefined)
+        throw new Unindexable(`${path.join('.')} is a second list in the key`)
       const length = 'size' in value ? value.size : value.length
       if (length > INDEX_LIMITS.entries)
         throw new Unindexable(
@@ -143,7 +148,10 @@ export class Indexer {
     const list = found
     return list === undefined
       ? NO_ITEM
-      : (list instanceof Set ? contentOf(list) : (list as readonly Value[])).map((value) => ({ list, value }))
+      : (list instanceof Set ? contentOf(list) : (list as readonly Value[])).map((value) => ({
+          list,
+          value
+        }))
   }
 
   /** The index key of one entry. @param types the field types that earlier items had. This item's are added */
@@ -158,7 +166,9 @@ export class Indexer {
           `${path.join('.')} is ${typeof value === 'number' ? 'NaN' : 'an object'}; a key can have null, booleans, numbers, bigints, dates and text`
         )
       if (type !== 'null' && type !== (types[at] ?? type))
-        throw new Unindexable(`${path.join('.')} has items of mixed types: ${types[at]} and ${type}`)
+        throw new Unindexable(
+          `${path.join('.')} has items of mixed types: ${types[at]} and ${type}`
+        )
       if (type !== 'null') types[at] = type
       key += fieldKey(value as IndexValue)
       if (key.length > INDEX_LIMITS.keyBytes)
@@ -190,7 +200,12 @@ function propertyOf(value: Value | undefined, name: string): Value | undefined {
 }
 
 /** The value at a dotted path. A path through the key's list continues in `item`. @param isKey whether a path that ends at the list gives `item` too */
-function valueAt(fields: Value, path: readonly string[], item?: Item, isKey = true): Value | undefined {
+function valueAt(
+  fields: Value,
+  path: readonly string[],
+  item?: Item,
+  isKey = true
+): Value | undefined {
   let value: Value | undefined = fields
   for (const name of path)
     value = propertyOf(item !== undefined && value === item.list ? item.value : value, name)
@@ -212,7 +227,9 @@ export function itemOfEntry(
 ): IndexItem {
   const { values, rest } = splitPosition(position, key.length)
   const from = new Reader(value)
-  const longId = unlessMalformed(() => from.varint('the end') >= 0 && from.utf8('the id', KEY_BYTES))
+  const longId = unlessMalformed(
+    () => from.varint('the end') >= 0 && from.utf8('the id', KEY_BYTES)
+  )
   const lists = carried.length === 0 ? [] : decodeValue(value.subarray(from.at), 'the entry')
   if (typeof longId !== 'string' || !Array.isArray(lists) || !lists.every(Array.isArray))
     throw new ModelError('MESSAGE_INVALID', 'an entry of the index is malformed')

@@ -17,7 +17,14 @@ import {
   type KeyTypes
 } from './definition.ts'
 
-const TAGS = { null: '\x01', boolean: '\x02', number: '\x03', bigint: '\x04', date: '\x05', string: '\x06' }
+const TAGS = {
+  null: '\x01',
+  boolean: '\x02',
+  number: '\x03',
+  bigint: '\x04',
+  date: '\x05',
+  string: '\x06'
+}
 
 const END = '\xff'
 
@@ -47,7 +54,10 @@ export function fieldKey(value: IndexValue): string {
 }
 
 /** The values of a position's fields, and the bytes that follow them. @throws ModelError MESSAGE_INVALID */
-export function splitPosition(position: string, fields: number): { values: IndexValue[]; rest: string } {
+export function splitPosition(
+  position: string,
+  fields: number
+): { values: IndexValue[]; rest: string } {
   const values: IndexValue[] = []
   let at = 0
   const take = (length: number): string => {
@@ -67,7 +77,9 @@ export function splitPosition(position: string, fields: number): { values: Index
     } else if (tag === TAGS.bigint) {
       const isNegative = take(1) === '\0'
       const magnitude = (bytes: number): bigint =>
-        BigInt(`0x0${Buffer.from(isNegative ? flipped(take(bytes)) : take(bytes), 'latin1').toString('hex')}`)
+        BigInt(
+          `0x0${Buffer.from(isNegative ? flipped(take(bytes)) : take(bytes), 'latin1').toString('hex')}`
+        )
       values.push(magnitude(Number(magnitude(2))) * (isNegative ? -1n : 1n))
     } else throw malformed()
   }
@@ -88,15 +100,22 @@ export function mistypedField(
 }
 
 /** The positions of the entries in a range. @throws ModelError REQUEST_INVALID */
-export function spanOfRange({ key, types = {} }: IndexDefinition, { where = {} }: IndexRange): Span {
+export function spanOfRange(
+  { key, types = {} }: IndexDefinition,
+  { where = {} }: IndexRange
+): Span {
   if (!isPlainObject(where)) throw invalid('"where" must be an object with fields of the key')
   const given = Object.keys(where)
   for (const field of given.filter((one) => !key.includes(one)))
-    throw invalid(`the key has no field ${JSON.stringify(field.slice(0, 80))}; it has ${key.join(', ')}`)
+    throw invalid(
+      `the key has no field ${JSON.stringify(field.slice(0, 80))}; it has ${key.join(', ')}`
+    )
   let start = ''
   for (const [at, field] of key.slice(0, given.length).entries()) {
     if (!given.includes(field))
-      throw invalid(`the key is sorted by ${field} first, so "where" needs a value for that field too`)
+      throw invalid(
+        `the key is sorted by ${field} first, so "where" needs a value for that field too`
+      )
     const wanted = where[field]
     // Ignoring the condition would be unsafe: `{ owner: user }` would select everybody's entries if `user` is undefined.
     if (wanted === undefined)
@@ -126,10 +145,13 @@ export function spanOfBounds(
         `${field} has the bound "${name.slice(0, 80)}"; known are gt, gte, lt, lte, prefix and in, and "not" in a filter`
       )
     if (value === null || (name === 'prefix' && typeof value !== 'string'))
-      throw invalid(`"${name}" of ${field} must be ${name === 'prefix' ? 'text' : 'a value other than null'}`)
+      throw invalid(
+        `"${name}" of ${field} must be ${name === 'prefix' ? 'text' : 'a value other than null'}`
+      )
     // A prefix is a text without its closing 0.
     const bound = name === 'prefix' ? keyOf(value).slice(0, -1) : keyOf(value)
-    if (tag !== undefined && !bound.startsWith(tag)) throw invalid(`the bounds of ${field} have mixed types`)
+    if (tag !== undefined && !bound.startsWith(tag))
+      throw invalid(`the bounds of ${field} have mixed types`)
     tag = bound.charAt(0)
     if (!name.startsWith('lt')) lower.push(name === 'gt' ? bound + END : bound)
     if (!name.startsWith('gt')) upper.push(name === 'lt' ? bound : bound + END)
@@ -149,12 +171,16 @@ export function checkedKey(
 ): string {
   const type = indexTypeOf(value)
   if (type === undefined)
-    throw invalid(`${field} can be compared only with null, a boolean, a number, a bigint, a Date or text`)
+    throw invalid(
+      `${field} can be compared only with null, a boolean, a number, a bigint, a Date or text`
+    )
   if (type !== 'null' && type !== (declared ?? type))
     throw invalid(`${field} is a ${declared}, and cannot be compared with a ${type}`)
   const key = fieldKey(value as IndexValue)
   if (before + key.length <= INDEX_LIMITS.keyBytes) return key
-  throw invalid(`the key takes ${before + key.length} bytes; at most ${INDEX_LIMITS.keyBytes} are allowed`)
+  throw invalid(
+    `the key takes ${before + key.length} bytes; at most ${INDEX_LIMITS.keyBytes} are allowed`
+  )
 }
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these bytes are the subject
@@ -167,7 +193,9 @@ function escaped(text: string): string {
 
 function unescaped(key: string): string {
   if (PLAIN.test(key)) return key
-  return keyText(key.replace(ESCAPE, (_, byte: string) => String.fromCharCode(byte.charCodeAt(0) - 1)))
+  return keyText(
+    key.replace(ESCAPE, (_, byte: string) => String.fromCharCode(byte.charCodeAt(0) - 1))
+  )
 }
 
 const DOUBLE = new DataView(new ArrayBuffer(8))
@@ -186,13 +214,16 @@ function doubleKey(value: number): string {
 
 function doubleOf(key: string): number {
   const mask = key.charCodeAt(0) < 0x80 ? 255 : 0
-  for (let at = 0; at < 8; at++) DOUBLE.setUint8(at, key.charCodeAt(at) ^ (at === 0 ? mask | 0x80 : mask))
+  for (let at = 0; at < 8; at++)
+    DOUBLE.setUint8(at, key.charCodeAt(at) ^ (at === 0 ? mask | 0x80 : mask))
   return DOUBLE.getFloat64(0)
 }
 
 function bigintKey(value: bigint): string {
   const digits = (value < 0n ? -value : value).toString(16)
-  const magnitude = Buffer.from(digits.length % 2 === 0 ? digits : `0${digits}`, 'hex').toString('latin1')
+  const magnitude = Buffer.from(digits.length % 2 === 0 ? digits : `0${digits}`, 'hex').toString(
+    'latin1'
+  )
   const key = String.fromCharCode((magnitude.length >> 8) & 255, magnitude.length & 255) + magnitude
   return value < 0n ? `\0${flipped(key)}` : `\x01${key}`
 }

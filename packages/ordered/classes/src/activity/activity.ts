@@ -3,7 +3,14 @@
 // Logs may be private, so a node answers only the peers that may also export its objects.
 
 import { checked, invalidRequest, Logs, refuseUnknown } from '@halley/local-client'
-import { bareKey, type Failure, instanceKey, type Key, type Message, parseClassName } from '@halley/model'
+import {
+  bareKey,
+  type Failure,
+  instanceKey,
+  type Key,
+  type Message,
+  parseClassName
+} from '@halley/model'
 import { type Catalog, usable } from '../classes/catalog.ts'
 import type { Activity, ClassLogs, ClassLogsOptions, ClassSummary, Disks } from './api.ts'
 import {
@@ -62,7 +69,9 @@ export class ClassActivity implements Activity {
       after: cursor[short(node)] ?? 0,
       ...(id !== undefined && { id })
     }))
-    const lines = [...reports].flatMap(([node, report]) => report.lines.map((line) => ({ ...line, node })))
+    const lines = [...reports].flatMap(([node, report]) =>
+      report.lines.map((line) => ({ ...line, node }))
+    )
     const lost = [...reports].some(([, report]) => report.lost && next !== undefined)
     for (const { node, seq } of lines) cursor[short(node)] = seq
     return {
@@ -94,7 +103,11 @@ export class ClassActivity implements Activity {
   received(from: string, { type, id, body }: Exchanged): void {
     if (type === 'report') return this.#pending.get(`${from} ${id}`)?.(readReport(body))
     const inquiry = this.#parts.mayRead(from) ? readInquiry(body) : undefined
-    this.#parts.send(from, { type: 'report', id, body: encodeJson(inquiry ? this.#report(inquiry) : null) })
+    this.#parts.send(from, {
+      type: 'report',
+      id,
+      body: encodeJson(inquiry ? this.#report(inquiry) : null)
+    })
   }
 
   #failed(key: Key, source: string, failure: Failure, at: number): void {

@@ -30,7 +30,8 @@ type Shape<T> = { readonly [Field in keyof T]-?: Check }
 
 const isText: Check = (value) => typeof value === 'string'
 const isFlag: Check = (value) => typeof value === 'boolean'
-const isAmount: Check = (value) => typeof value === 'number' && value >= 0 && value <= Number.MAX_SAFE_INTEGER
+const isAmount: Check = (value) =>
+  typeof value === 'number' && value >= 0 && value <= Number.MAX_SAFE_INTEGER
 /** At most what a Date can hold. */
 const isTime: Check = (value) => isAmount(value) && Number(value) <= 8.64e15
 const optional =
@@ -69,10 +70,17 @@ const isMethod = fits<MethodCounts>({
   buckets: listOf(64, isAmount)
 })
 
-const isShort: Check = (value) => typeof value === 'string' && value.length <= TALLY_LIMITS.characters
+const isShort: Check = (value) =>
+  typeof value === 'string' && value.length <= TALLY_LIMITS.characters
 
 const isGroup = fits<FailureGroup>({
-  ...{ code: isShort, message: isShort, file: optional(isShort), line: optional(isAmount), source: isText },
+  ...{
+    code: isShort,
+    message: isShort,
+    file: optional(isShort),
+    line: optional(isAmount),
+    source: isText
+  },
   ...{ id: isText, count: isAmount, firstAt: isTime, lastAt: isTime, isMixed: optional(isFlag) }
 })
 

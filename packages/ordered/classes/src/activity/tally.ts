@@ -26,7 +26,13 @@ interface ClassTally {
   readonly failures: LruMap<string, FailureGroup>
 }
 
-export const TALLY_LIMITS = { classes: 256, methods: 256, groups: 100, groupsOfLine: 10, characters: 300 }
+export const TALLY_LIMITS = {
+  classes: 256,
+  methods: 256,
+  groups: 100,
+  groupsOfLine: 10,
+  characters: 300
+}
 
 export class Tally {
   readonly #classes = new Map<string, ClassTally>()
@@ -45,7 +51,12 @@ export class Tally {
       const declared = methods.find((one) => one.name === method)
       if (declared === undefined) return
       if (known.size === TALLY_LIMITS.methods) known.delete(known.keys().next().value as string)
-      counts = { name: declared.name, errors: 0, ms: 0, buckets: new Array(TIMING_BOUNDS.length + 1).fill(0) }
+      counts = {
+        name: declared.name,
+        errors: 0,
+        ms: 0,
+        buckets: new Array(TIMING_BOUNDS.length + 1).fill(0)
+      }
       known.set(declared.name, counts)
     }
     counts.buckets[bucketOf(ms)]!++
@@ -66,7 +77,8 @@ export class Tally {
       ...(typeof line === 'number' && { line }),
       ...{ source, id, count: 1, firstAt: at, lastAt: at }
     }
-    const isAtLine = (other: FailureGroup) => other.line === latest.line && other.file === latest.file
+    const isAtLine = (other: FailureGroup) =>
+      other.line === latest.line && other.file === latest.file
     // Failures without a line, such as exceeded limits, are told apart by their codes, which are Halley's own.
     const isSibling = (other: FailureGroup) =>
       isAtLine(other) && (line !== undefined || other.code === latest.code)
@@ -79,7 +91,10 @@ export class Tally {
 
   countsOf(name: string): Counts {
     const tally = this.#classes.get(name)
-    return { methods: [...(tally?.methods.values() ?? [])], failures: [...(tally?.failures.values() ?? [])] }
+    return {
+      methods: [...(tally?.methods.values() ?? [])],
+      failures: [...(tally?.failures.values() ?? [])]
+    }
   }
 
   #of(name: string): ClassTally {
@@ -107,10 +122,17 @@ function keyOf({ code, message, file, line, isMixed }: FailureGroup): string {
 function joined(one: FailureGroup | undefined, other: FailureGroup): FailureGroup {
   if (one === undefined) return other
   const latest = other.lastAt >= one.lastAt ? other : one
-  return { ...latest, count: one.count + other.count, firstAt: Math.min(one.firstAt, other.firstAt) }
+  return {
+    ...latest,
+    count: one.count + other.count,
+    firstAt: Math.min(one.firstAt, other.firstAt)
+  }
 }
 
-export function sumOf(all: readonly Counts[]): { methods: MethodSummary[]; failures: FailureGroup[] } {
+export function sumOf(all: readonly Counts[]): {
+  methods: MethodSummary[]
+  failures: FailureGroup[]
+} {
   const methods = all.flatMap((counts) => counts.methods)
   const failures = all.flatMap((counts) => counts.failures)
   const byName = Map.groupBy(methods, ({ name }) => name)

@@ -83,7 +83,8 @@ export class Calls {
     const { steady, tally, clients } = this.#parts
     const since = steady()
     const count = (record: ClassRecord | undefined, hasFailed: boolean): void => {
-      if (takesCalls(record)) tally?.called(name, record.methods, method, steady() - since, hasFailed)
+      if (takesCalls(record))
+        tally?.called(name, record.methods, method, steady() - since, hasFailed)
     }
     let record: ClassRecord | undefined
     try {
@@ -146,7 +147,10 @@ export class Calls {
       if (!(error instanceof HalleyError) || error.code !== 'TOO_MANY_INSTANCES') throw error
       // A user with an own key is charged by address, because anybody can make any number of keys.
       const { jwt, address } = options
-      this.#chargeCreation(error, jwt === undefined ? sourceOf(address) : `user ${await client.userOf(jwt)}`)
+      this.#chargeCreation(
+        error,
+        jwt === undefined ? sourceOf(address) : `user ${await client.userOf(jwt)}`
+      )
       const mode = record.isWorkflow ? 'visit' : 'call'
       return client.call(key, { ...call, instance: { ...call.instance, mode } }, options)
     }
@@ -199,7 +203,12 @@ export class Calls {
   }
 
   /** Restarts the watch whenever its result may have changed although the instance has not. */
-  async *#changes(name: string, id: string, payload: Value, options: WatchOptions): AsyncGenerator<Seen> {
+  async *#changes(
+    name: string,
+    id: string,
+    payload: Value,
+    options: WatchOptions
+  ): AsyncGenerator<Seen> {
     const key = checked(() => instanceKey(name, id))
     const reader = { object: key, ...defined({ address: options.address }) }
     let outdated = new AbortController()
@@ -230,7 +239,11 @@ export class Calls {
     const found = yield* this.#recordToWatch(name, options.signal)
     if (options.signal?.aborted) return
     const record = usable(name, found, this.#catalog.records)
-    const [client, terms, { isWorkflow }] = [clientOf(this.#parts, record), targetOf(record, key), record]
+    const [client, terms, { isWorkflow }] = [
+      clientOf(this.#parts, record),
+      targetOf(record, key),
+      record
+    ]
     const check = (): void => {
       const current = this.#catalog.records.get(name)
       if (!takesCalls(current) || targetOf(current, key).version !== terms.version) outdated.abort()
@@ -242,7 +255,11 @@ export class Calls {
       const mode = isWorkflow && options.isVisitor ? 'visit' : 'call'
       const authorize = isWorkflow ? options.authorizeRun : undefined
       authorize?.()
-      for await (const change of client.watch(key, { ...options, payload, signal }, { ...terms, mode })) {
+      for await (const change of client.watch(
+        key,
+        { ...options, payload, signal },
+        { ...terms, mode }
+      )) {
         authorize?.()
         yield change
       }
@@ -252,7 +269,10 @@ export class Calls {
   }
 
   /** A watch outlasts an outage, so it reports that the catalog cannot be read, and tries again. */
-  async *#recordToWatch(name: string, signal?: AbortSignal): AsyncGenerator<Seen, ClassRecord | undefined> {
+  async *#recordToWatch(
+    name: string,
+    signal?: AbortSignal
+  ): AsyncGenerator<Seen, ClassRecord | undefined> {
     const { sleep, stopping } = this.#parts
     while (!signal?.aborted) {
       try {
@@ -269,14 +289,22 @@ export class Calls {
 
   #chargeCreation({ code, message }: HalleyError, source: Source | string): void {
     const now = this.#parts.steady()
-    const bucket = this.#creations.getOrInsertComputed(source, () => new TokenBucket(CREATIONS, now))
+    const bucket = this.#creations.getOrInsertComputed(
+      source,
+      () => new TokenBucket(CREATIONS, now)
+    )
     if (!bucket.take(now)) throw new HalleyError(code, message, { retryAfterMs: CREATIONS.everyMs })
   }
 }
 
 function payloadOf(method: string, args: readonly (Value | undefined)[]): EncodedValue {
-  if (typeof method !== 'string') throw new HalleyError('METHOD_UNKNOWN', 'the name of a method is text')
+  if (typeof method !== 'string')
+    throw new HalleyError('METHOD_UNKNOWN', 'the name of a method is text')
   if (!Array.isArray(args))
     throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a method are an array')
-  return encodeCall(method, markUndefined(args), method === HTTP_METHOD ? EXCHANGE_BYTES : undefined)
+  return encodeCall(
+    method,
+    markUndefined(args),
+    method === HTTP_METHOD ? EXCHANGE_BYTES : undefined
+  )
 }

@@ -41,7 +41,9 @@ export function httpCalls(catalog: Catalog, call: Classes['call']): Classes['fet
         'no class of this name answers HTTP; it needs static http = http()'
       )
     if (!isHeaderList(headers)) throw tooLarge()
-    const body = new Uint8Array(request.body ? await readAtMost(request.body, BODY_BYTES, tooLarge) : [])
+    const body = new Uint8Array(
+      request.body ? await readAtMost(request.body, BODY_BYTES, tooLarge) : []
+    )
     const given = { url, method, headers, ...(body.length > 0 && { body }) }
     return responseOf((await call(name, id, HTTP_METHOD, [given], options)).value)
   }
@@ -56,7 +58,9 @@ function responseOf(value: Value): Response {
       'onRequest() has returned a status or headers that HTTP does not allow'
     )
   const kept = new Headers(
-    headers.flatMap(([name, text]) => (DROPPED.test(name) ? [] : [[name, text] as [string, string]]))
+    headers.flatMap(([name, text]) =>
+      DROPPED.test(name) ? [] : [[name, text] as [string, string]]
+    )
   )
   // The class's own policy cannot weaken the sandbox, because a browser enforces each of several policies.
   const policy = kept.get('content-security-policy')

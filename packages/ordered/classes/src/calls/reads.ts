@@ -93,7 +93,11 @@ export class InstanceReads {
   }
 
   /** The responses of a watch of the read. If its class cannot be found, that failure is the only one, and the watch idles until `signal` aborts. */
-  async *#responses(read: InstanceRead, reader: Reader, signal: AbortSignal): AsyncGenerator<ClientResponse> {
+  async *#responses(
+    read: InstanceRead,
+    reader: Reader,
+    signal: AbortSignal
+  ): AsyncGenerator<ClientResponse> {
     const found = await receiverOf(this.#catalog, read.key)
     if ('code' in found) {
       yield { ok: false, failure: found }
@@ -103,7 +107,8 @@ export class InstanceReads {
     const reads = readsThrough(this.#parts.clients.ordered)
     for await (const response of reads.follow(requestOfRead(read, found), reader, signal)) {
       const latest = versionToRetry(found, response)
-      if (latest !== undefined) return yield* reads.follow(requestOfRead(read, latest), reader, signal)
+      if (latest !== undefined)
+        return yield* reads.follow(requestOfRead(read, latest), reader, signal)
       yield response
     }
   }
@@ -115,14 +120,18 @@ export async function receiverOf(catalog: Catalog, key: string): Promise<ReadTar
   try {
     const record = usable(name, await catalog.find(name), catalog.records)
     const [target, { version, hash }] = [targetOf(record, key), latestOf(record)]
-    if (record.ordered) return target.version === version ? target : { ...target, latest: { version, hash } }
+    if (record.ordered)
+      return target.version === version ? target : { ...target, latest: { version, hash } }
     return {
       code: 'OUTBOX_UNSUPPORTED',
       message: `the class ${name} is always-writable, so it takes no messages`
     }
   } catch (error) {
     if (!(error instanceof CodedError)) throw error
-    return { code: error.code === 'CLASS_UNKNOWN' ? error.code : 'CLASS_UNAVAILABLE', message: error.message }
+    return {
+      code: error.code === 'CLASS_UNKNOWN' ? error.code : 'CLASS_UNAVAILABLE',
+      message: error.message
+    }
   }
 }
 

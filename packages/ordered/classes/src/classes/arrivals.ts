@@ -62,7 +62,11 @@ export class Arrivals {
     }
     if (key === orderedKey(RELEASES_KEY)) return this.#admitReleases(versions, ownership)
     if (key !== orderedKey(CATALOG_KEY)) return this.#seeds.admit(key, versions, ownership)
-    merged(await this.#catalog.readIfAny(), versions.at(-1)?.value ?? null, this.#asCreator(ownership))
+    merged(
+      await this.#catalog.readIfAny(),
+      versions.at(-1)?.value ?? null,
+      this.#asCreator(ownership)
+    )
     return { versions }
   }
 
@@ -78,7 +82,10 @@ export class Arrivals {
     }
   }
 
-  async #admitReleases(versions: readonly ExportedVersion[], ownership: Ownership): Promise<Admitted> {
+  async #admitReleases(
+    versions: readonly ExportedVersion[],
+    ownership: Ownership
+  ): Promise<Admitted> {
     const [parts, what] = [this.#parts, 'the list of releases']
     if (parts.open && (await parts.hasGroups()))
       checkCreator(
@@ -131,7 +138,12 @@ export class Arrivals {
     const change = (record: ClassRecord | undefined): ClassRecord | undefined => {
       checkCreator(this.#parts, `the class ${name}`, record, ownership)
       const others = Object.entries(record?.importers ?? {}).filter(([, until]) => until > wall())
-      return record && { ...record, importers: Object.fromEntries([...others, [self, wall() + IMPORTER_MS]]) }
+      return (
+        record && {
+          ...record,
+          importers: Object.fromEntries([...others, [self, wall() + IMPORTER_MS]])
+        }
+      )
     }
     return this.#naming.getOrInsertComputed(name, () =>
       this.#catalog
@@ -157,7 +169,9 @@ export class Arrivals {
     this.#add(this.#catalog.records.keys())
     for (const [name, { ordered }] of this.#catalog.records)
       await this.#update(name, (record) =>
-        record.state === 'removed' && ordered ? { ...record, state: 'removing' } : reopened(record, false)
+        record.state === 'removed' && ordered
+          ? { ...record, state: 'removing' }
+          : reopened(record, false)
       )
   }
 
@@ -165,7 +179,9 @@ export class Arrivals {
     const target = this.#catalog.classOf(key)
     if (target === undefined) return undefined
     const stubs = versions.flatMap(({ code }) => parseStub(code) ?? [])
-    const isOther = stubs.some(({ version, hash }) => version !== target.version || hash !== target.hash)
+    const isOther = stubs.some(
+      ({ version, hash }) => version !== target.version || hash !== target.hash
+    )
     const isMigrating = versions.some(({ timers }) => migrationTimerOf(timers))
     return isOther || isMigrating ? this.#catalog.nameOf(key) : undefined
   }

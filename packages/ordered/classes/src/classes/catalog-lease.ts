@@ -65,7 +65,10 @@ export class CatalogLease {
     if (deploy === undefined) return
     await this.#promiseOf(deploy)
     if (this.#parts.stopping.aborted)
-      throw new HalleyError('STOPPING', 'the change is stored, but this node stops before all others have it')
+      throw new HalleyError(
+        'STOPPING',
+        'the change is stored, but this node stops before all others have it'
+      )
   }
 
   #now(): LeaseTime {
@@ -109,7 +112,8 @@ export class CatalogLease {
   /** Whether most nodes and groups are reachable. By then any deploy is known, because peers announce revisions before they answer about groups. */
   async #reachesMost(): Promise<boolean> {
     return (
-      this.#lease.reachesMostNodes() && (await this.#parts.reachesMostGroups?.().catch(asFailure)) === true
+      this.#lease.reachesMostNodes() &&
+      (await this.#parts.reachesMostGroups?.().catch(asFailure)) === true
     )
   }
 }

@@ -120,8 +120,10 @@ export class Catalog {
   permits(key: Key, { version, hash }: ClassVersion): true | Promise<boolean> {
     const recordNow = () => unlessRemoved(this.#records.get(this.nameOf(key)))
     const isPermitted = (record: ClassRecord | undefined): boolean =>
-      record === undefined || record.versions.some((one) => one.version === version && one.hash === hash)
-    if (this.#parts.open === undefined || (takesCalls(recordNow()) && isPermitted(recordNow()))) return true
+      record === undefined ||
+      record.versions.some((one) => one.version === version && one.hash === hash)
+    if (this.#parts.open === undefined || (takesCalls(recordNow()) && isPermitted(recordNow())))
+      return true
     return this.read().then(() => isPermitted(recordNow()))
   }
 
@@ -202,7 +204,8 @@ export class Catalog {
       const record = await change(records.get(name))
       if (record === undefined || record === records.get(name)) return record
       const changed = new Map([...records, [name, record]])
-      if (await this.#write(changed, context, hasOwner(records.get(name)) ? ownership : {})) return record
+      if (await this.#write(changed, context, hasOwner(records.get(name)) ? ownership : {}))
+        return record
     }
   }
 
@@ -221,7 +224,11 @@ export class Catalog {
     for (;;) {
       const { records, context } = await this.read()
       const needsProof = records.values().some(hasOwner)
-      const written = await this.#write(merged(records, value, change), context, needsProof ? ownership : {})
+      const written = await this.#write(
+        merged(records, value, change),
+        context,
+        needsProof ? ownership : {}
+      )
       if (written === undefined) continue
       if (records.size > 0) await this.spread()
       return written
@@ -229,7 +236,11 @@ export class Catalog {
   }
 
   /** Undefined if another node has changed the catalog since the read with this context. */
-  async #write(records: Records, context: string, ownership: Ownership): Promise<WriteResult | undefined> {
+  async #write(
+    records: Records,
+    context: string,
+    ownership: Ownership
+  ): Promise<WriteResult | undefined> {
     const value = Object.fromEntries(records) as unknown as Value
     const proof = proofOf(this.#parts, ownership)
     const write = this.#parts.clients.ordered.put(CATALOG_KEY, { value, context }, proof)
@@ -258,7 +269,10 @@ export class Catalog {
     for (const listener of this.#listeners) listener()
     void this.#onChange(before).then(async () => {
       if (this.#revision === revision)
-        await cache.write(CACHE_KEY, JSON.stringify({ revision, records: toJson(records as Value) }))
+        await cache.write(
+          CACHE_KEY,
+          JSON.stringify({ revision, records: toJson(records as Value) })
+        )
     })
   }
 }
@@ -285,10 +299,18 @@ function cachedCatalog(cached: (name: string) => string | undefined) {
 }
 
 /** @param own the record before the import */
-export type Change = (name: string, record: ClassRecord, own: ClassRecord | undefined) => ClassRecord
+export type Change = (
+  name: string,
+  record: ClassRecord,
+  own: ClassRecord | undefined
+) => ClassRecord
 
 /** The records with the classes of an exported catalog. @throws HalleyError CONFLICT */
-export function merged(own: Records, value: Value, change: Change = (_, record) => record): Records {
+export function merged(
+  own: Records,
+  value: Value,
+  change: Change = (_, record) => record
+): Records {
   const records = new Map(own)
   for (const [name, other] of recordsOf(value as object)) {
     const record = imported(name, own.get(name), other)
@@ -305,6 +327,8 @@ interface Snapshot {
 /** Any admitted node can write the catalog, so a malformed one must not crash the other nodes. */
 export function recordsOf(value: object | null): Records {
   return new Map(
-    Object.entries(value ?? {}).filter(([name, record]) => isClassName(name) && isClassRecord(record))
+    Object.entries(value ?? {}).filter(
+      ([name, record]) => isClassName(name) && isClassRecord(record)
+    )
   )
 }

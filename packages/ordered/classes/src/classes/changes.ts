@@ -117,7 +117,8 @@ export async function tried(
 function addedEffects(before: Succeeded, after: Succeeded): string[] {
   const timersOf = ({ timers = [] }: Succeeded) =>
     timers.flatMap(({ type, name }) => (type === 'set' ? `the timer ${name}` : []))
-  const hasMore = (kind: 'attached' | 'sends') => (after[kind]?.length ?? 0) > (before[kind]?.length ?? 0)
+  const hasMore = (kind: 'attached' | 'sends') =>
+    (after[kind]?.length ?? 0) > (before[kind]?.length ?? 0)
   const added = [
     ...without(timersOf(after), timersOf(before)),
     ...(hasMore('attached') ? ['rows'] : []),
@@ -131,12 +132,15 @@ function addedEffects(before: Succeeded, after: Succeeded): string[] {
 
 /** The handlers that the author has written. Migrations bring an onTimer for their own timer, which an upgrade clears when they are gone. */
 function ownHandlers({ handlers }: Succeeded, { code = '' }: Version): readonly string[] {
-  return hasMigrations(code) && !/\bonTimer\(/.test(code) ? without(handlers, ['onTimer']) : handlers
+  return hasMigrations(code) && !/\bonTimer\(/.test(code)
+    ? without(handlers, ['onTimer'])
+    : handlers
 }
 
 function removedHandlers(before: readonly string[], after: readonly string[]): string[] {
   const advice: Record<string, string> = {
-    onTimer: 'timers that are set keep failing; clear them in onUpgrade with comet.clearTimer(name)',
+    onTimer:
+      'timers that are set keep failing; clear them in onUpgrade with comet.clearTimer(name)',
     onAnswer: 'answers to earlier sends fail; keep an empty onAnswer until they have arrived'
   }
   return without(before, after).flatMap((handler) =>
@@ -154,10 +158,16 @@ function removedMigrations(before: Succeeded, after: Succeeded): string[] {
 
 async function fieldWarnings(former: Tried, after: Tried): Promise<string[]> {
   const declared = ({ fields, outcome }: Tried) => ({ fields, declaration: outcome.declaration })
-  const renamed = unlessInvalid(() => withNewNames(former.outcome.state, declared(former), declared(after)))
+  const renamed = unlessInvalid(() =>
+    withNewNames(former.outcome.state, declared(former), declared(after))
+  )
   if (renamed?.fields === undefined)
     return ['crdt.renamed() would replace a field that instances have, so their upgrades fail']
-  const before = { ...former, fields: renamed.fields, outcome: { ...former.outcome, state: renamed.state } }
+  const before = {
+    ...former,
+    fields: renamed.fields,
+    outcome: { ...former.outcome, state: renamed.state }
+  }
   const { plan } = planUpgrade(before.fields.valued, undefined, before.fields, after.fields)
   const optional = plan.added.filter((field) => after.fields.optional.includes(field))
   const deleted = await deletedFields(before, after, plan)
@@ -174,7 +184,11 @@ async function fieldWarnings(former: Tried, after: Tried): Promise<string[]> {
   ]
 }
 
-function causeOfLoss(field: string, plan: UpgradePlan, { hasOnUpgrade, setters }: ClassFields): string {
+function causeOfLoss(
+  field: string,
+  plan: UpgradePlan,
+  { hasOnUpgrade, setters }: ClassFields
+): string {
   return hasOnUpgrade && !setters?.includes(new Map(plan.renamed).get(field) ?? field)
     ? `onUpgrade deletes the field ${field}`
     : `the field ${field} is now an accessor`
@@ -182,7 +196,9 @@ function causeOfLoss(field: string, plan: UpgradePlan, { hasOnUpgrade, setters }
 
 /** The fields that a new instance of `from` needs, and loses in the upgrade to `to`. The upgrade is run only if the declarations leave some at risk. */
 async function deletedFields(from: Tried, to: Tried, plan: UpgradePlan): Promise<string[]> {
-  const moved = plan.renamed.filter(([, name]) => plan.fields.includes(name)).map(([field]) => field)
+  const moved = plan.renamed
+    .filter(([, name]) => plan.fields.includes(name))
+    .map(([field]) => field)
   // Only an onUpgrade can take a field that both versions declare.
   const safe = to.fields.hasOnUpgrade
     ? [...to.fields.empty, ...to.fields.optional.filter((field) => plan.fields.includes(field))]
@@ -195,7 +211,10 @@ async function deletedFields(from: Tried, to: Tried, plan: UpgradePlan): Promise
     payload: encodeValue(plan)
   })
   if (upgraded === undefined) return []
-  return without(atRisk, Object.keys(decodeValue(upgraded.state, 'the state', PLAIN_VALUE_BYTES) ?? {}))
+  return without(
+    atRisk,
+    Object.keys(decodeValue(upgraded.state, 'the state', PLAIN_VALUE_BYTES) ?? {})
+  )
 }
 
 function without(names: readonly string[], others: readonly string[]): string[] {

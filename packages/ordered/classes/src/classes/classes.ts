@@ -147,21 +147,29 @@ export class NodeClasses {
         this.rooms.join(name, id, checkedOptions('join', options), listener),
       connections: this.rooms.connections,
       deploy: async (name, options) => this.#deploy(name, checkedOptions('deploy', options)),
-      tryUpgrade: async (name, options) => this.#tryUpgrade(name, checkedOptions('tryUpgrade', options)),
+      tryUpgrade: async (name, options) =>
+        this.#tryUpgrade(name, checkedOptions('tryUpgrade', options)),
       rollback: async (name, version, ownership) =>
         this.#rollback(name, version, checkedOptions('rollback', ownership)),
       pause: async (name, ownership) =>
-        this.#changeRollout(name, (record) => paused(name, record), checkedOptions('pause', ownership)),
+        this.#changeRollout(
+          name,
+          (record) => paused(name, record),
+          checkedOptions('pause', ownership)
+        ),
       resume: async (name, ownership) =>
         this.#changeRollout(name, resumed, checkedOptions('resume', ownership)),
-      hold: async (name, leaseMs, options) => this.#hold(name, leaseMs, checkedOptions('hold', options)),
+      hold: async (name, leaseMs, options) =>
+        this.#hold(name, leaseMs, checkedOptions('hold', options)),
       remove: async (name, options) => this.#remove(name, checkedOptions('remove', options)),
       list: () => this.#list(),
       status: (name) => this.#status(name),
-      instances: async (name, options) => this.#instances(name, checkedOptions('instances', options)),
+      instances: async (name, options) =>
+        this.#instances(name, checkedOptions('instances', options)),
       runs: async (name, options) =>
         listRuns(this.api, await this.#workflow(name), checkedOptions('runs', options)),
-      countFailedCleanups: async (name) => countFailedCleanups(this.api, await this.#workflow(name)),
+      countFailedCleanups: async (name) =>
+        countFailedCleanups(this.api, await this.#workflow(name)),
       countRuns: async (name) => countRuns(this.api, await this.#workflow(name)),
       callQuery: (name, called, args, options) => this.#queries.call(name, called, args, options),
       watchQuery: this.#queries.watch,
@@ -221,18 +229,22 @@ export class NodeClasses {
     this.indexes.review()
     this.stragglers.review(before, this.#sweeps.turns)
     const hashesInUse = hashesIn(records.values())
-    for (const hash of hashesIn(before.values())) if (!hashesInUse.has(hash)) await this.sources.forget(hash)
+    for (const hash of hashesIn(before.values()))
+      if (!hashesInUse.has(hash)) await this.sources.forget(hash)
     // An upgrade also runs the code that it replaces.
-    const hasOutdated = ({ state, failures }: ClassRecord) => state === 'upgrading' || failures.length > 0
+    const hasOutdated = ({ state, failures }: ClassRecord) =>
+      state === 'upgrading' || failures.length > 0
     const needed = [...records.values()].flatMap((record) =>
       record.versions.filter(
-        ({ version, hash }) => (version >= record.stable || hasOutdated(record)) && hashesInUse.has(hash)
+        ({ version, hash }) =>
+          (version >= record.stable || hasOutdated(record)) && hashesInUse.has(hash)
       )
     )
     while (records === this.catalog.records && !stopping.aborted) {
       const fetched = await Promise.allSettled(needed.map(({ hash }) => this.sources.get(hash)))
       // A call that needs the missing source will report the error.
-      if (fetched.every((one) => one.status === 'fulfilled' || one.reason.code === 'CLASS_UNKNOWN')) return
+      if (fetched.every((one) => one.status === 'fulfilled' || one.reason.code === 'CLASS_UNKNOWN'))
+        return
       await sleep(PREFETCH_MS)
     }
   }
@@ -289,14 +301,19 @@ export class NodeClasses {
     const methods = description.methods.map((method) => method.name)
     const invalid = isStored ? undefined : (misspeltCode(code, methods) ?? missingType)
     if (invalid !== undefined) throw errorOf(invalid)
-    const change = async (before: ClassRecord | undefined, trial?: UpgradeTrial): Promise<ClassRecord> => {
+    const change = async (
+      before: ClassRecord | undefined,
+      trial?: UpgradeTrial
+    ): Promise<ClassRecord> => {
       const existing = unlessRemoved(before)
       checkCreator(this.#parts, `the class ${name}`, existing, options)
       const base = rollback && before !== undefined ? rollback(before, version.hash) : before
       const after = deployed(base, description, { ...version, ...(trial && { trial }) }, percent)
-      if (description.isWorkflow && !rollback) await checkRules(this.sources, name, before, { code, rules })
+      if (description.isWorkflow && !rollback)
+        await checkRules(this.sources, name, before, { code, rules })
       if (after === before) return after
-      const created = existing === undefined ? { ...after, ...newCreator(this.#parts, options) } : after
+      const created =
+        existing === undefined ? { ...after, ...newCreator(this.#parts, options) } : after
       return created.owner === undefined ? created : { ...created, isGuarded: true }
     }
     return { code, description, before, after: await change(before), change }
@@ -315,14 +332,27 @@ export class NodeClasses {
   /** Loads the code, and asks for its kind and its methods. A compiled class answers a get whose payload is an empty array with these. */
   async #describe(name: string, source: string): Promise<Described> {
     if (typeof source !== 'string' || !source.isWellFormed())
-      throw new HalleyError('CODE_INVALID', 'the code of a class is well-formed text, as readObject gives it')
+      throw new HalleyError(
+        'CODE_INVALID',
+        'the code of a class is well-formed text, as readObject gives it'
+      )
     this.#checkSize(Buffer.byteLength(source))
     const { self, wall, evaluate, isPrivate } = this.#parts
     if (isWorkflow(source) && !isPrivate)
-      throw new HalleyError('CODE_INVALID', 'workflows need a private cluster; give its nodes a secret')
+      throw new HalleyError(
+        'CODE_INVALID',
+        'workflows need a private cluster; give its nodes a secret'
+      )
     const common = {
       ...(isPrivate && { isDeployed: true as const }),
-      ...{ key: name, source, hash: sha256(source), caller: { id: self }, time: wall(), seed: () => name }
+      ...{
+        key: name,
+        source,
+        hash: sha256(source),
+        caller: { id: self },
+        time: wall(),
+        seed: () => name
+      }
     }
     const outcome = await evaluate({
       ...common,
@@ -377,7 +407,11 @@ export class NodeClasses {
     const number = version ?? rollbackTarget(record)
     const earlier = versions.find((one) => one.version === number)
     if (earlier !== undefined)
-      return this.#deploy(name, { ...ownership, code: await this.sources.get(earlier.hash) }, rolledBack)
+      return this.#deploy(
+        name,
+        { ...ownership, code: await this.sources.get(earlier.hash) },
+        rolledBack
+      )
     const wanted = version === undefined ? 'earlier code' : `version ${version}`
     throw new HalleyError(
       'CLASS_UNKNOWN',
@@ -416,11 +450,14 @@ export class NodeClasses {
     if (await this.catalog.update(name, held, options)) await this.catalog.spread()
   }
 
-  async #remove(...[name, { force, ...ownership } = {}]: Parameters<Classes['remove']>): Promise<void> {
+  async #remove(
+    ...[name, { force, ...ownership } = {}]: Parameters<Classes['remove']>
+  ): Promise<void> {
     await this.#findRecord(name, true)
     const removing = (record: ClassRecord | undefined): ClassRecord => {
       // With `force`, only the nodes that store the catalog decide. They know whom the operator has named (guard.ts).
-      if (force !== true) checkCreator(this.#parts, `the class ${name}`, unlessRemoved(record), ownership)
+      if (force !== true)
+        checkCreator(this.#parts, `the class ${name}`, unlessRemoved(record), ownership)
       if (record?.state === 'removing') return record
       return { ...usable(name, record, this.catalog.records), state: 'removing' }
     }
@@ -458,8 +495,13 @@ export class NodeClasses {
       }
     }
     const statuses = await this.indexes.statusOf(name, record)
-    const indexes = await Promise.all(statuses.map((status) => withDuplicates(this.#parts, name, status)))
-    const versions = record.versions.map((one) => ({ ...one, instances: counts.get(one.version) ?? 0 }))
+    const indexes = await Promise.all(
+      statuses.map((status) => withDuplicates(this.#parts, name, status))
+    )
+    const versions = record.versions.map((one) => ({
+      ...one,
+      instances: counts.get(one.version) ?? 0
+    }))
     const { migrating: _, ...view } = viewOf(name, record, this.#sweeps.stallOf(name))
     return {
       ...view,
@@ -480,14 +522,23 @@ export class NodeClasses {
     const instances: { id: string; version: number }[] = []
     let silent: readonly string[] = []
     let next: string | undefined
-    for await (const page of this.#instancePages(name, await this.#findRecord(name, true), options.next)) {
+    for await (const page of this.#instancePages(
+      name,
+      await this.#findRecord(name, true),
+      options.next
+    )) {
       for (const { id, version, isOutdated } of page.instances)
         if (isOutdated || !options.outdated) instances.push({ id, version })
       silent = [...new Set([...silent, ...page.silent])]
       next = page.next
       if (instances.length >= PAGE) break
     }
-    return { instances, silent, ...partialMark(this.#parts, silent), ...(next !== undefined && { next }) }
+    return {
+      instances,
+      silent,
+      ...partialMark(this.#parts, silent),
+      ...(next !== undefined && { next })
+    }
   }
 
   async *#instancePages(name: string, record: ClassRecord, from?: string, withTimers = false) {

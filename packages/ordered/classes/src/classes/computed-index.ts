@@ -155,7 +155,12 @@ export class ComputedIndex {
       this.#next?.resolve(computed)
       this.#next = undefined
     }
-    for await (const { objects, silent, next } of scan(scanOrdered, this.#className, undefined, true)) {
+    for await (const { objects, silent, next } of scan(
+      scanOrdered,
+      this.#className,
+      undefined,
+      true
+    )) {
       for (const row of await this.#rowsOf(objects, (id) => this.#rows.get(id)?.row)) {
         this.#rows.set(row.id, { row, listing })
         instances++
@@ -166,7 +171,9 @@ export class ComputedIndex {
       if (isSlow && this.#isIdle) return
       if (instances < LARGE_CLASS.instances || steady() - answeredAt < LISTING.waitMs) continue
       if (this.#provisional === undefined)
-        warn(`queries of the class ${this.#className} are provisional, because listing it takes too long`)
+        warn(
+          `queries of the class ${this.#className} are provisional, because listing it takes too long`
+        )
       isSlow = true
       publish(true)
     }
@@ -176,7 +183,9 @@ export class ComputedIndex {
 }
 
 export function computedFrom(rows: readonly Row[]): Computed {
-  const left = rows.flatMap(({ id, version, leftOut }) => (leftOut ? { id, version, ...leftOut } : []))
+  const left = rows.flatMap(({ id, version, leftOut }) =>
+    leftOut ? { id, version, ...leftOut } : []
+  )
   const failures = left.filter(({ fails }) => fails)
   // The obstacle names the version that most of the failed instances have.
   const byVersion = [...Map.groupBy(failures, ({ version }) => version).values()]
@@ -213,13 +222,20 @@ export function corrected(
 ): IndexAnswer {
   if (!('span' in question)) return stored
   const { span } = question
-  const within = (all: readonly Attachment[]) => all.filter(([position]) => isInSpan(position, span))
+  const within = (all: readonly Attachment[]) =>
+    all.filter(([position]) => isInSpan(position, span))
   const selected = within(entries)
   if (!isWhole)
-    return { ...stored, count: stored.count - selected.length, unindexed: stored.unindexed + leftOut.size }
+    return {
+      ...stored,
+      count: stored.count - selected.length,
+      unindexed: stored.unindexed + leftOut.size
+    }
   const limit = question.op === 'page' ? question.limit : 0
   const first = span.reverse ? selected.slice(-limit - 1) : selected.slice(0, limit + 1)
-  const page = [...new Map([...within(isProvisional ? stored.entries : []), ...first])].sort(byPosition)
+  const page = [...new Map([...within(isProvisional ? stored.entries : []), ...first])].sort(
+    byPosition
+  )
   return {
     ...stored,
     entries: (span.reverse ? page.reverse() : page).slice(0, limit),

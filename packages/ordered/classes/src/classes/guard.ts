@@ -58,7 +58,8 @@ export function guardOf(parts: ClassParts, catalog: Catalog): ClassGuard {
     const check: Check = (what, item) => checkCreator(parts, what, item, ownership, caller)
     try {
       const [before, after] = [decoded(live[0]?.state), decoded(offered)]
-      if (key === CATALOG_KEY) return put ? checkCatalog(check, before, after, isStranger) : ONLY_PUTS
+      if (key === CATALOG_KEY)
+        return put ? checkCatalog(check, before, after, isStranger) : ONLY_PUTS
       if (key !== RELEASES_KEY) return contentFailure(catalog, key, before, put && after)
       check('the list of releases', creatorOfReleases(before, live[0]))
       return undefined
@@ -80,7 +81,8 @@ function instanceFailure(
   // A request for an instance names a version of its class, and a mode. `remove` skips onDelete, so this node must know of the removal.
   const terms = 'instance' in request ? request.instance : undefined
   if (terms?.mode === 'remove') {
-    const isRemoved = record !== undefined && !takesCalls(record) && terms.version <= latestOf(record).version
+    const isRemoved =
+      record !== undefined && !takesCalls(record) && terms.version <= latestOf(record).version
     return isRemoved ? undefined : NOT_LISTED
   }
   if (!takesCalls(record)) return undefined
@@ -101,7 +103,13 @@ function hasStub({ code }: Sibling): boolean {
 }
 
 /** What the put or the import would store, unless that has code or a lifetime. */
-function plainValueOf({ value, restored, code, expiresAt, over }: PutRequest): EncodedValue | undefined {
+function plainValueOf({
+  value,
+  restored,
+  code,
+  expiresAt,
+  over
+}: PutRequest): EncodedValue | undefined {
   if (restored === undefined) return (code ?? expiresAt ?? over) === undefined ? value : undefined
   const [version] = restored.siblings
   return version?.kind === 'value' && (version.code ?? version.expiresAt) === undefined
@@ -135,9 +143,12 @@ function contentFailure(
     (isSource ? typeof value === 'string' : value instanceof Uint8Array) &&
     sha256(value as string | Uint8Array) === hash
   if (!isIntact(before) || isIntact(after)) return undefined
-  const needsIt = (record: ClassRecord) => unlessRemoved(record)?.versions.some((one) => one.hash === hash)
+  const needsIt = (record: ClassRecord) =>
+    unlessRemoved(record)?.versions.some((one) => one.hash === hash)
   // A stranger cannot list the pieces of pages, so it has no reason to delete one.
-  return isSource && after === undefined && !catalog.records.values().some(needsIt) ? undefined : IN_USE
+  return isSource && after === undefined && !catalog.records.values().some(needsIt)
+    ? undefined
+    : IN_USE
 }
 
 /** Whether the background work of any node could have made the change. It may drop old versions, and give the latest a higher number. */
@@ -148,7 +159,9 @@ function isRoutine(before: ClassRecord, after: ClassRecord | undefined): boolean
   const isKnown = (one: VersionView): boolean =>
     one.version > latest.version
       ? one.version <= latest.version + VERSIONS_AHEAD && isEqual(contentOf(one), contentOf(latest))
-      : before.versions.some((old) => old.version === one.version && isEqual(contentOf(one), contentOf(old)))
+      : before.versions.some(
+          (old) => old.version === one.version && isEqual(contentOf(one), contentOf(old))
+        )
   return (
     isEqual(decisionsOf(before), decisionsOf(after)) &&
     latestOf(after).version >= latest.version &&
@@ -160,7 +173,8 @@ function isRoutine(before: ClassRecord, after: ClassRecord | undefined): boolean
 /** The parts of a record that only the creator may change, for a comparison: its settings, whether it is being removed, and its stable code. */
 function decisionsOf(record: ClassRecord): object {
   // Any node may change the fields that are taken out here, within the checks of `isRoutine`. All others, also ones that are added later, are the creator's.
-  const { state, failures, progress, stall, migrating, former, round, isImporting, ...rest } = record
+  const { state, failures, progress, stall, migrating, former, round, isImporting, ...rest } =
+    record
   const { cursorSecret, versions, stable, ...decided } = rest
   const { hash } = versions.find(({ version }) => version === stable) ?? latestOf(record)
   return [decided, takesCalls(record) || state, hash]
@@ -171,7 +185,8 @@ function contentOf({ version, isIndexed, ...content }: VersionView): object {
 }
 
 function isEqual(a: object, b: object): boolean {
-  const bytesOf = (value: object) => encodeValue(value as Value, 'the catalog', Number.POSITIVE_INFINITY)
+  const bytesOf = (value: object) =>
+    encodeValue(value as Value, 'the catalog', Number.POSITIVE_INFINITY)
   return Buffer.compare(bytesOf(a), bytesOf(b)) === 0
 }
 

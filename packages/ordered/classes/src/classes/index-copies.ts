@@ -15,7 +15,13 @@
 //   obstacle     a misfit that keeps the reader from answering
 import { type IndexDefinition, Indexer } from '@halley/class-model'
 import { errorOf, HalleyError, unlessFails } from '@halley/local-client'
-import { type ClassVersion, type EncodedValue, type Failure, isTemporary, parseStub } from '@halley/model'
+import {
+  type ClassVersion,
+  type EncodedValue,
+  type Failure,
+  isTemporary,
+  parseStub
+} from '@halley/model'
 import { faultOf } from '../dry-run/indexes.ts'
 import { Upgrade } from '../dry-run/upgrade.ts'
 import type { VersionView } from './api.ts'
@@ -103,7 +109,8 @@ export class IndexCopies {
   review(records: ReadonlyMap<string, ClassRecord>): void {
     for (const [name, memory] of this.#classes) {
       const record = records.get(name)
-      const isSame = takesCalls(record) && latestOf(record).version === latestOf(memory.record).version
+      const isSame =
+        takesCalls(record) && latestOf(record).version === latestOf(memory.record).version
       if (isSame && (!isSwept(record) || record.failures.length > 0)) continue
       for (const index of memory.indexes.values()) index.close()
       this.#classes.delete(name)
@@ -118,10 +125,14 @@ export class IndexCopies {
   }
 
   /** Computes the correction for a query, or why there is none. @param present the instances' versions, if the groups know them. @throws HalleyError */
-  async correct(reading: Reading, present?: readonly ClassVersion[]): Promise<Correction | Obstacle> {
+  async correct(
+    reading: Reading,
+    present?: readonly ClassVersion[]
+  ): Promise<Correction | Obstacle> {
     const { record, index, reader } = reading
     const memory = this.#memoryOf(reading)
-    const cheaply = async () => (memory.isLarge ? this.#withoutFailures(reading, present, memory) : undefined)
+    const cheaply = async () =>
+      memory.isLarge ? this.#withoutFailures(reading, present, memory) : undefined
     const known = await cheaply()
     if (known !== undefined) {
       this.forget(reading)
@@ -201,7 +212,9 @@ export class IndexCopies {
     if (!present || !isSwept(record)) return undefined
     const keys = await this.#failedKeys(className, record, memory)
     if (keys === undefined) return undefined
-    const outdated = (await this.#fetch(className, keys)).filter(({ stub }) => stub.hash !== reader.hash)
+    const outdated = (await this.#fetch(className, keys)).filter(
+      ({ stub }) => stub.hash !== reader.hash
+    )
     const others = present.filter(({ hash }) => outdated.every(({ stub }) => stub.hash !== hash))
     const verdict = await this.#shapes.check(record, index, reader, others)
     if ('misfit' in verdict || verdict.isPresumed) return undefined
@@ -218,12 +231,18 @@ export class IndexCopies {
       leftOut: new Map(failed.map(({ id }) => [id, 'its upgrade fails'])),
       entries: failed
         .map(({ id, stored }) => indexer.of(id, stored.state, undefined))
-        .flatMap((indexed) => (faultOf(definition, indexed) === undefined ? [...indexed.entries] : []))
+        .flatMap((indexed) =>
+          faultOf(definition, indexed) === undefined ? [...indexed.entries] : []
+        )
     }
   }
 
   /** The catalog names only the first failures. If there may be more, the class is listed once, without its states. Undefined if they are too many. */
-  async #failedKeys(className: string, record: ClassRecord, memory: Memory): Promise<string[] | undefined> {
+  async #failedKeys(
+    className: string,
+    record: ClassRecord,
+    memory: Memory
+  ): Promise<string[] | undefined> {
     if (record.failures.length < MAX_REPORTED_FAILURES)
       return record.failures.map(({ id }) => `${className}/${id}`)
     const list = async () => {
@@ -259,7 +278,8 @@ export class IndexCopies {
       const empty = { id, version, revision: stored.dot?.counter, entries: [], bytes: 0 }
       const kept = known?.(id)
       if (kept?.revision !== undefined && kept.revision === empty.revision) return kept
-      const verdict = verdicts.get(version) ?? (await this.#shapes.check(record, index, reader, [stub]))
+      const verdict =
+        verdicts.get(version) ?? (await this.#shapes.check(record, index, reader, [stub]))
       verdicts.set(version, verdict)
       if ('misfit' in verdict && version > reader.version)
         return {
@@ -280,7 +300,8 @@ export class IndexCopies {
       if (!('code' in state)) return rowWith(state)
       const noted = await this.#shapes.check(record, index, reader, [stub], fitByNotes)
       if ('missing' in noted) return { ...rowWith(stored.state), missing: noted.missing }
-      if (state === TOO_LARGE) return { ...empty, leftOut: { reason: state.message, isUntried: true } }
+      if (state === TOO_LARGE)
+        return { ...empty, leftOut: { reason: state.message, isUntried: true } }
       return { ...empty, leftOut: { reason: `its upgrade fails: ${state.message}`, fails: true } }
     }
     const rows: Row[] = []
@@ -290,7 +311,10 @@ export class IndexCopies {
 }
 
 /** Whether the reader's code is from before this version. */
-function isRollbackFrom(version: number, { record, reader }: Pick<Reading, 'record' | 'reader'>): boolean {
+function isRollbackFrom(
+  version: number,
+  { record, reader }: Pick<Reading, 'record' | 'reader'>
+): boolean {
   return record.versions.some((one) => one.hash === reader.hash && one.version < version)
 }
 

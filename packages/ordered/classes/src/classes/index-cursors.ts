@@ -44,7 +44,10 @@ export interface Borders {
 const TAG_BYTES = 16
 
 /** The cursors in a query's `after`. Only a live page has `until`. @throws HalleyError REQUEST_INVALID */
-export function cursorsIn({ after }: IndexQuery): { readonly after?: string; readonly until?: string } {
+export function cursorsIn({ after }: IndexQuery): {
+  readonly after?: string
+  readonly until?: string
+} {
   if (after === undefined) return {}
   const parts = typeof after === 'string' && /^([\w-]{0,2000})(?:\.([\w-]{0,2000}))?$/.exec(after)
   if (!parts || after === '') throw foreign()
@@ -83,7 +86,8 @@ function fitsQuery({ after, until }: Borders, { definition, query }: Paging): bo
     fixed.push([field, isPlainObject(wanted) ? { prefix: wanted.prefix } : wanted])
   }
   const span = spanOfRange(definition, { where: Object.fromEntries(fixed) })
-  if (![after, until].every((border) => border === undefined || isInSpan(border, span))) return false
+  if (![after, until].every((border) => border === undefined || isInSpan(border, span)))
+    return false
   if (after === undefined || until === undefined) return true
   return reverse ? after >= until : after <= until
 }
@@ -94,11 +98,18 @@ export function plainCursor(position: string, paging: Paging): string {
 
 function plainPosition(cursor: string, paging: Paging): string {
   const mark = keyMark(paging)
-  return cursor.startsWith(mark) ? Buffer.from(cursor.slice(mark.length), 'base64url').toString('latin1') : ''
+  return cursor.startsWith(mark)
+    ? Buffer.from(cursor.slice(mark.length), 'base64url').toString('latin1')
+    : ''
 }
 
 /** Seals a position. @param isHidden whether the filter may have hidden the entry. The cursor is then padded, so that its length reveals nothing */
-export function sealedCursor(position: string, paging: Paging, secret: string, isHidden: boolean): string {
+export function sealedCursor(
+  position: string,
+  paging: Paging,
+  secret: string,
+  isHidden: boolean
+): string {
   const text = Buffer.alloc(2 + (isHidden ? POSITION_BYTES : position.length))
   text.write(position, text.writeUInt16BE(position.length), 'latin1')
   const tag = tagOf(text, paging, secret)
@@ -122,16 +133,27 @@ function tagOf(text: Buffer, paging: Paging, secret: string): Buffer {
 
 /** Encrypts, and decrypts. */
 function crypted(bytes: Buffer, tag: Buffer, secret: string): Buffer {
-  return createCipheriv('aes-256-ctr', createHmac('sha256', secret).update('key').digest(), tag).update(bytes)
+  return createCipheriv(
+    'aes-256-ctr',
+    createHmac('sha256', secret).update('key').digest(),
+    tag
+  ).update(bytes)
 }
 
-function queryHash({ className, index, definition, query: { where = {}, reverse = false } }: Paging): string {
+function queryHash({
+  className,
+  index,
+  definition,
+  query: { where = {}, reverse = false }
+}: Paging): string {
   const fixed = Object.entries(where).map(([field, value]) => {
     if (isValueList(value)) return [field, null]
     return [field, isPlainObject(value) ? { prefix: value.prefix } : value]
   })
   const { after } = spanOfRange(definition, { where: Object.fromEntries(fixed) })
-  return sha256(JSON.stringify([className, index, definition.key, declaredTypes(definition), reverse, after]))
+  return sha256(
+    JSON.stringify([className, index, definition.key, declaredTypes(definition), reverse, after])
+  )
 }
 
 function keyMark({ className, definition }: Paging): string {

@@ -30,7 +30,14 @@ import { checked, HalleyError } from '@halley/local-client'
 import type { Attachment, Span, Value } from '@halley/model'
 import type { IndexAnswer, IndexQuestion } from '@halley/order'
 import type { Correction } from './computed-index.ts'
-import { type Borders, bordersOf, cursorsIn, isSealed, plainCursor, sealedCursor } from './index-cursors.ts'
+import {
+  type Borders,
+  bordersOf,
+  cursorsIn,
+  isSealed,
+  plainCursor,
+  sealedCursor
+} from './index-cursors.ts'
 import type { Variant } from './index-variants.ts'
 
 /** One index, for one query. */
@@ -67,7 +74,8 @@ export async function readPage(source: IndexSource, query: IndexQuery): Promise<
   const { limit = INDEX_LIMITS.defaultPage, filter } = query
   const { after, until } = cursorsIn(query)
   const isLive = until !== undefined
-  const secret = isSealed(after, query) || isSealed(until, query) ? await source.secret() : undefined
+  const secret =
+    isSealed(after, query) || isSealed(until, query) ? await source.secret() : undefined
   const scan = await scanned(source, query, {
     room: { items: limit, bytes: PAGE_BYTES },
     // A live page (index-cursors.ts) can ask for the maximum, because its borders keep the read short.
@@ -83,7 +91,8 @@ export async function readPage(source: IndexSource, query: IndexQuery): Promise<
 
   // A live page that has outgrown its borders is halved, so that both parts have room to grow.
   const kept = (length: number): number => (isLive ? Math.ceil(length / 2) : length)
-  const last = end === 'room' ? (matches[kept(matches.length) - 1] as number) : kept(positions.length) - 1
+  const last =
+    end === 'room' ? (matches[kept(matches.length) - 1] as number) : kept(positions.length) - 1
   const [position, paging] = [positions[last] as string, { className, index, definition, query }]
   // A plain cursor shows its position. So it is sealed (encrypted) if the entry there may be one that a filter or an upgrade hides.
   const next =
@@ -100,13 +109,20 @@ export async function readCount(source: IndexSource, range: IndexRange): Promise
 }
 
 function remarksOn(unindexed: number, correction?: Correction): Omit<IndexCount, 'count'> {
-  return { ...(unindexed > 0 && { unindexed }), ...(correction?.isProvisional && { isProvisional: true }) }
+  return {
+    ...(unindexed > 0 && { unindexed }),
+    ...(correction?.isProvisional && { isProvisional: true })
+  }
 }
 
 type Counted = Pick<Scan, 'unindexed' | 'correction'> & { readonly count: number }
 
 /** Entries that have to be checked are counted one by one if they fit on a page, and otherwise in the computed index. */
-async function countSpans(source: IndexSource, range: IndexRange, distrustsTrial = false): Promise<Counted> {
+async function countSpans(
+  source: IndexSource,
+  range: IndexRange,
+  distrustsTrial = false
+): Promise<Counted> {
   let spans: Span[] = []
   const { answer, entriesOf, correction } = await source.read(({ id, definition }) => {
     spans = spansOfRange(definition, range)
@@ -192,7 +208,9 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
   const matchOf = (entry: Attachment): IndexItem | undefined => {
     const { id, fields } = itemOfEntry(definition, entry)
     const item = { id, fields: { ...found.missing, ...fields } }
-    return !found.correction?.leftOut.has(id) && !refuted.has(entry[0]) && passes(item) ? item : undefined
+    return !found.correction?.leftOut.has(id) && !refuted.has(entry[0]) && passes(item)
+      ? item
+      : undefined
   }
 
   /**
@@ -226,7 +244,11 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
     for (const position of nominated.keys()) refuted.add(position)
     for (const id of copies.leftOut.keys()) unfit.add(id)
     if (copies.isProvisional) provisional = copies
-    return { ...answer, hasMore, entries: [...entries].sort(([a], [b]) => (a < b === reverse ? 1 : -1)) }
+    return {
+      ...answer,
+      hasMore,
+      entries: [...entries].sort(([a], [b]) => (a < b === reverse ? 1 : -1))
+    }
   }
 
   /** Returns false if there is a match that has no room. */
@@ -270,7 +292,8 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
     // A filtered or checked page looks for one more match, because `next` must not betray that only hidden entries follow.
     if (isFull() && filter === undefined && !found.entriesOf) return ended('room')
     const left = INDEX_LIMITS.scanned - positions.length
-    if (left <= 0 || scannedBytes >= INDEX_LIMITS.scannedBytes) return ended(isFull() ? 'room' : 'limit')
+    if (left <= 0 || scannedBytes >= INDEX_LIMITS.scannedBytes)
+      return ended(isFull() ? 'room' : 'limit')
     const [after] = entries.at(-1) ?? []
     if (after === undefined || !isInSpan(after, hullOf(spans, reverse)))
       throw new HalleyError(
@@ -283,8 +306,16 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
   }
 }
 
-function pageQuestion(id: string, spans: readonly Span[], reverse: boolean, wanted: number): IndexQuestion {
-  const [span, limit] = [{ ...hullOf(spans, reverse), reverse }, Math.min(wanted, INDEX_LIMITS.page)]
+function pageQuestion(
+  id: string,
+  spans: readonly Span[],
+  reverse: boolean,
+  wanted: number
+): IndexQuestion {
+  const [span, limit] = [
+    { ...hullOf(spans, reverse), reverse },
+    Math.min(wanted, INDEX_LIMITS.page)
+  ]
   return { op: 'page', id, span, limit, ...(spans.length > 1 && { spans }) }
 }
 
@@ -295,12 +326,16 @@ function isInAny(position: string, spans: readonly Span[]): boolean {
 /** The least span that contains all of these. */
 function hullOf(spans: readonly Span[], reverse: boolean): Span {
   const [first = NOTHING, last = NOTHING] = [spans[0], spans.at(-1)]
-  return reverse ? { after: last.after, before: first.before } : { after: first.after, before: last.before }
+  return reverse
+    ? { after: last.after, before: first.before }
+    : { after: first.after, before: last.before }
 }
 
 /** The parts of the spans that lie between the borders. */
 function narrowed(spans: readonly Span[], { after, until }: Borders, reverse: boolean): Span[] {
-  const [lower, upper] = reverse ? [until && justBelow(until), after] : [after, until && `${until}\0`]
+  const [lower, upper] = reverse
+    ? [until && justBelow(until), after]
+    : [after, until && `${until}\0`]
   return spans
     .map((span) => ({
       after: lower !== undefined && lower > span.after ? lower : span.after,

@@ -1,5 +1,11 @@
 // The part of `node.classes` that reads indexes (docs/build/indexes.md). indexes.ts implements it.
-import type { IndexCount, IndexPage, IndexQuery, IndexRange, IndexStatus } from '@halley/class-model'
+import type {
+  IndexCount,
+  IndexPage,
+  IndexQuery,
+  IndexRange,
+  IndexStatus
+} from '@halley/class-model'
 
 /** Reads the indexes of classes, without running their code. */
 export interface IndexReader {

@@ -40,7 +40,10 @@ export async function indexStatus(
   const verdict = state === 'ready' ? await check(versions) : undefined
   const { leftOut = new Map<string, string>(), isWhole = false } =
     verdict && !('misfit' in verdict) ? verdict : {}
-  const failures = Array.from(leftOut, ([id, reason]) => ({ id, reason })).slice(0, MAX_REPORTED_FAILURES)
+  const failures = Array.from(leftOut, ([id, reason]) => ({ id, reason })).slice(
+    0,
+    MAX_REPORTED_FAILURES
+  )
   // If this node has computed the whole index, the failures that the groups have stored (`entries`) do not apply.
   const unindexed = leftOut.size + (isWhole ? 0 : answer.unindexed)
   for (const [id, reason] of isWhole ? [] : entries)
@@ -48,7 +51,16 @@ export async function indexStatus(
   const unnamed = Math.min(unindexed, MAX_REPORTED_FAILURES) - failures.length
   if (unnamed > 0 && ready === all) failures.push(...(await findMistyped(parts, variant, unnamed)))
   return {
-    ...{ name, definition, state, groups: { ready, all }, scanned, entries: count, bytes, unindexed },
+    ...{
+      name,
+      definition,
+      state,
+      groups: { ready, all },
+      scanned,
+      entries: count,
+      bytes,
+      unindexed
+    },
     ...(stalled !== undefined && { stalled }),
     ...(verdict && 'misfit' in verdict && { blocked: verdict.misfit }),
     ...(refused.length > 0 && { silent: refused.map((group) => `group ${group}`) }),
@@ -117,7 +129,12 @@ async function* sharedKeys(parts: ClassParts, { id, definition }: Index, span: S
 /** The stored entries in a span, a page at a time. */
 async function* pagesOf(parts: ClassParts, id: string, whole: Span) {
   for (let span = whole; ;) {
-    const { entries, hasMore } = await askGroups(parts, { op: 'page', id, span, limit: INDEX_LIMITS.page })
+    const { entries, hasMore } = await askGroups(parts, {
+      op: 'page',
+      id,
+      span,
+      limit: INDEX_LIMITS.page
+    })
     yield entries
     const [last] = entries.at(-1) ?? []
     if (!hasMore || last === undefined) return

@@ -63,7 +63,8 @@ export async function tryIndexes(
       warnings.push(
         `the upgrade fails for ${failed.length} of ${trial.instances + failed.length} instances that were tried, such as ${failed[0]}. ${advice}`
       )
-    const until = after.percent < 100 ? 'while only a share is upgraded' : 'until all instances are upgraded'
+    const until =
+      after.percent < 100 ? 'while only a share is upgraded' : 'until all instances are upgraded'
     const isSmall = isComplete && trial.instances < LARGE_CLASS.instances
     for (const [index, misfit] of isSmall ? [] : misfits)
       warnings.push(
@@ -77,7 +78,9 @@ export async function tryIndexes(
   } catch (error) {
     // Code that is lost, or a group that is down, must not block the deploy that may be the remedy.
     if (!(error instanceof HalleyError)) throw error
-    return { warnings: [`the effect of the upgrade on indexes could not be tried: ${error.message}`] }
+    return {
+      warnings: [`the effect of the upgrade on indexes could not be tried: ${error.message}`]
+    }
   }
 }
 
@@ -85,7 +88,9 @@ export async function tryIndexes(
 async function observe(parts: SourceParts, shapes: ShapeChecks, deploy: Deploy, reader: Shape) {
   const { name, before, after, code } = deploy
   const upgrade = new Upgrade(parts, true, code, 0)
-  const fields = indexedFields(after.versions.flatMap((version) => Object.values(definitionsOf(version))))
+  const fields = indexedFields(
+    after.versions.flatMap((version) => Object.values(definitionsOf(version)))
+  )
   const bytesOf = new FieldReader(fields)
   const [from, changes, failed] = [new Set<string>(), new Set<string>(), [] as string[]]
   const since = parts.steady()
@@ -94,9 +99,12 @@ async function observe(parts: SourceParts, shapes: ShapeChecks, deploy: Deploy, 
     return { trial: { from: [...from], changes: [...changes], instances }, failed, isComplete }
   }
   for await (const { objects } of scan(parts.scanOrdered, name, undefined, true))
-    for (const instance of instancesIn(name, objects).filter(({ stub }) => stub.hash !== upgrade.hash)) {
+    for (const instance of instancesIn(name, objects).filter(
+      ({ stub }) => stub.hash !== upgrade.hash
+    )) {
       const allowedMs = instances < LARGE_CLASS.instances ? TRIAL_MS.longest : TRIAL_MS.large
-      if (instances + failed.length >= TRIED || parts.steady() - since > allowedMs) return ended(false)
+      if (instances + failed.length >= TRIED || parts.steady() - since > allowedMs)
+        return ended(false)
       const copy = await upgradedCopy(name, instance, upgrade)
       if (copy !== undefined && 'code' in copy) {
         failed.push(instance.id)
@@ -108,7 +116,9 @@ async function observe(parts: SourceParts, shapes: ShapeChecks, deploy: Deploy, 
       const [was, is] = [bytesOf.encoded(instance.stored.state), copy && bytesOf.encoded(copy)]
       for (const [at, field] of fields.entries()) {
         const expected =
-          was[at] === undefined && !has(former, field) ? reader.initial.get(field) : valueIn(was[at])
+          was[at] === undefined && !has(former, field)
+            ? reader.initial.get(field)
+            : valueIn(was[at])
         if (is === undefined || !isSameValue(valueIn(is[at]), expected)) changes.add(field)
       }
     }
@@ -126,14 +136,20 @@ function isSameValue(a: Value | undefined, b: Value | undefined): boolean {
 /** The indexes whose stored entries the reader cannot use, with the reasons. */
 function misfitsOf(reader: Shape, replaced: readonly Shape[]): [index: string, misfit: string][] {
   return Object.keys(reader.indexes).flatMap((index) => {
-    const fit = replaced.map((instance) => fitOf(reader, index, instance)).find((one) => 'misfit' in one)
+    const fit = replaced
+      .map((instance) => fitOf(reader, index, instance))
+      .find((one) => 'misfit' in one)
     return fit === undefined ? [] : [[index, fit.misfit]]
   })
 }
 
 function rollbackWarnings(reader: Shape, replaced: readonly Shape[]): string[] {
-  const converted = replaced.flatMap(({ origin, trial }) => (origin > reader.origin && trial?.changes) || [])
-  const fields = indexedFields(Object.values(reader.indexes)).filter((field) => converted.includes(field))
+  const converted = replaced.flatMap(
+    ({ origin, trial }) => (origin > reader.origin && trial?.changes) || []
+  )
+  const fields = indexedFields(Object.values(reader.indexes)).filter((field) =>
+    converted.includes(field)
+  )
   if (fields.length === 0) return []
   return [
     `this code is from before an onUpgrade changed ${fields.join(', ')}; to bring back the earlier states too, use "halley undo"`

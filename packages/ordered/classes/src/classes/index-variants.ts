@@ -32,12 +32,21 @@ export function variantsOf(className: string, record: ClassRecord): Variants {
   const variants = new Map<string, Variant[]>()
   if (!takesCalls(record) || !record.ordered) return variants
   // An index is unique for all instances while the latest or the stable version says so.
-  const serving = servingVersionsOf(record).flatMap((version) => Object.values(definitionsOf(version)))
-  const uniqueIds = new Set(serving.filter(({ unique }) => unique).map((one) => indexId(className, one)))
-  const add = (name: string, { unique: _, ...declared }: IndexDefinition, version: VersionView): void => {
+  const serving = servingVersionsOf(record).flatMap((version) =>
+    Object.values(definitionsOf(version))
+  )
+  const uniqueIds = new Set(
+    serving.filter(({ unique }) => unique).map((one) => indexId(className, one))
+  )
+  const add = (
+    name: string,
+    { unique: _, ...declared }: IndexDefinition,
+    version: VersionView
+  ): void => {
     const [id, known] = [indexId(className, declared), variants.get(name) ?? []]
     const definition = uniqueIds.has(id) ? { ...declared, unique: true } : declared
-    if (!known.some((one) => one.id === id)) variants.set(name, [...known, { id, definition, version }])
+    if (!known.some((one) => one.id === id))
+      variants.set(name, [...known, { id, definition, version }])
   }
   // Earlier definitions count as far back as the index has had its name, and until one is known to be built.
   let names = Object.keys(definitionsOf(latestOf(record)))
@@ -54,5 +63,7 @@ export function variantsOf(className: string, record: ClassRecord): Variants {
 export function withIndexed(record: ClassRecord, version: number): ClassRecord {
   const at = record.versions.findIndex((one) => one.version === version && !one.isIndexed)
   const found = record.versions[at]
-  return found ? { ...record, versions: record.versions.with(at, { ...found, isIndexed: true }) } : record
+  return found
+    ? { ...record, versions: record.versions.with(at, { ...found, isIndexed: true }) }
+    : record
 }

@@ -33,7 +33,13 @@ import { IndexCopies, type Reading } from './index-copies.ts'
 import { type Found, type IndexSource, readCount, readPage } from './index-pages.ts'
 import type { IndexReader } from './index-reader.ts'
 import { indexStatus } from './index-status.ts'
-import { definitionsOf, type Variant, type Variants, variantsOf, withIndexed } from './index-variants.ts'
+import {
+  definitionsOf,
+  type Variant,
+  type Variants,
+  variantsOf,
+  withIndexed
+} from './index-variants.ts'
 import { askGroups } from './parts.ts'
 import { type ClassRecord, isSwept, latestOf, reopened } from './record.ts'
 import type { ShapeChecks, Verdict } from './shape-checks.ts'
@@ -126,7 +132,9 @@ export class Indexes {
         })
       )
       for (const { id, definition } of [...this.#variantsOf(className, record).values()].flat()) {
-        const declared = new Map(declarations.filter((one) => one.id === id).map((one) => [one.version, one]))
+        const declared = new Map(
+          declarations.filter((one) => one.id === id).map((one) => [one.version, one])
+        )
         indexes.set(id, { className, definition, declared })
       }
     }
@@ -146,7 +154,8 @@ export class Indexes {
       variants.map((variant, at) =>
         indexStatus(
           this.#parts,
-          (versions) => this.#check({ className, record, index: name, reader: variant.version }, versions),
+          (versions) =>
+            this.#check({ className, record, index: name, reader: variant.version }, versions),
           { ...variant, name, isReplaced: at > 0 }
         )
       )
@@ -177,14 +186,27 @@ export class Indexes {
     return readPage(this.#sourceOf({ className, index, only, version }, effort), query)
   }
 
-  async count(className: string, index: string, range: IndexRange, only?: IndexDefinition): Promise<number> {
+  async count(
+    className: string,
+    index: string,
+    range: IndexRange,
+    only?: IndexDefinition
+  ): Promise<number> {
     const effort: Effort = { reads: 0, ranges: 0, entries: 0 }
-    const { count, isProvisional } = await this.countEntries(className, index, range, only, undefined, effort)
+    const { count, isProvisional } = await this.countEntries(
+      className,
+      index,
+      range,
+      only,
+      undefined,
+      effort
+    )
     const record = effort.omitsOutdated && this.#catalog.records.get(className)
     // Stored code may rely on all instances or an error.
     const breaksPromise =
       record && !meaningOf(await this.#parts.sources.get(latestOf(record).hash)).omitsFailedUpgrades
-    if (isProvisional || breaksPromise) throw incomplete(`the count of the index ${index}`, className)
+    if (isProvisional || breaksPromise)
+      throw incomplete(`the count of the index ${index}`, className)
     return count
   }
 
@@ -262,7 +284,8 @@ export class Indexes {
       const skipsBuild = asked.version !== undefined && pauseMs === RETRY_MS.longest
       const found = await this.#readOnce(asked, questionFor, skipsBuild)
       if (!(found instanceof HalleyError)) return found
-      if (steady() - since >= BUILD_WAIT_MS || !(await this.#isWorthWaiting(asked, found))) throw found
+      if (steady() - since >= BUILD_WAIT_MS || !(await this.#isWorthWaiting(asked, found)))
+        throw found
       // Once, after the third attempt: this node or a leader may have missed a deploy.
       if (pauseMs === 4 * RETRY_MS.first) {
         await this.#catalog.read()
@@ -300,7 +323,8 @@ export class Indexes {
         continue
       }
       // An instance that is ahead of this node's catalog shows that the node has missed a deploy.
-      if (answer.versions?.some((one) => one.version > latestOf(record).version)) await this.#catalog.read()
+      if (answer.versions?.some((one) => one.version > latestOf(record).version))
+        await this.#catalog.read()
       const now = this.#catalog.records.get(className) ?? record
       const reading = { className, record: now, index, reader: version }
       const fit = await (isBuilt
@@ -332,7 +356,10 @@ export class Indexes {
       obstacle ??= building(asked, stored)
     }
     if (obstacle !== undefined) return obstacle
-    throw invalidQuery ?? new HalleyError('INDEX_BUILDING', `a deploy has just changed the index ${index}`)
+    throw (
+      invalidQuery ??
+      new HalleyError('INDEX_BUILDING', `a deploy has just changed the index ${index}`)
+    )
   }
 
   async #check(
@@ -345,14 +372,21 @@ export class Indexes {
     return fits ? verdict : this.#copies.correct(reading, present)
   }
 
-  async #isWorthWaiting({ className, index, version }: Asked, obstacle: HalleyError): Promise<boolean> {
+  async #isWorthWaiting(
+    { className, index, version }: Asked,
+    obstacle: HalleyError
+  ): Promise<boolean> {
     const record = this.#catalog.records.get(className)
     if (record === undefined) return false
     const latest = latestOf(record)
     if (version !== undefined && version.hash !== latest.hash) return false
     // Waiting does not help with a canary, or with an upgrade that has failed: they stay as they are until the next deploy.
     if (isBlocked(obstacle))
-      return record.percent === 100 && record.failures.length === 0 && obstacle.details.failed === undefined
+      return (
+        record.percent === 100 &&
+        record.failures.length === 0 &&
+        obstacle.details.failed === undefined
+      )
     // If another definition serves, the code of its version may answer instead (queries/queries.ts), unless that has lost an index.
     const variants = this.#variantsOf(className, record)
     const earlier = variants.get(index)?.[1]
@@ -402,10 +436,18 @@ export class Indexes {
     const since = steady()
     for (const [index, [variant, earlier]] of this.#current(name)) {
       if (variant === undefined || earlier === undefined) continue
-      const question = { op: 'status', id: variant.id, types: declaredTypes(variant.definition) } as const
+      const question = {
+        op: 'status',
+        id: variant.id,
+        types: declaredTypes(variant.definition)
+      } as const
       for (let retries = 0; ; retries++) {
         const answer = await this.#parts.askIndex?.(question)
-        if (answer && !('code' in answer) && answer.ready + (answer.refused?.length ?? 0) === answer.all)
+        if (
+          answer &&
+          !('code' in answer) &&
+          answer.ready + (answer.refused?.length ?? 0) === answer.all
+        )
           break
         if (steady() - since >= DEPLOY_WAIT_MS || this.#parts.stopping.aborted)
           return [
@@ -419,7 +461,8 @@ export class Indexes {
 
   #isReplacing(name: string): boolean {
     const record = this.#catalog.records.get(name)
-    if (record === undefined || latestOf(record).isIndexed || this.#parts.stopping.aborted) return false
+    if (record === undefined || latestOf(record).isIndexed || this.#parts.stopping.aborted)
+      return false
     return [...this.#current(name).values()].some(({ length }) => length > 1)
   }
 
@@ -455,7 +498,8 @@ export class Indexes {
     const subscribe = (wanted: readonly string[]): void => {
       for (const id of ids) this.#polls.get(id)?.delete(listener)
       ids = wanted
-      for (const id of ids) if (!this.#polls.get(id)?.add(listener)) void this.#poll(id, new Set([listener]))
+      for (const id of ids)
+        if (!this.#polls.get(id)?.add(listener)) void this.#poll(id, new Set([listener]))
     }
     const idsNow = (): string[] => (this.#current(className).get(index) ?? []).map(({ id }) => id)
     const unfollow = this.#catalog.follow(() => {
@@ -502,7 +546,11 @@ function blocked({ className, index }: Asked, { misfit, ...details }: Obstacle):
 }
 
 /** The error in place of a result that may miss instances, for a receiver that could not tell. */
-export function incomplete(what: string, className: string, details?: { version: number }): HalleyError {
+export function incomplete(
+  what: string,
+  className: string,
+  details?: { version: number }
+): HalleyError {
   const message = `${what} may miss instances until they are upgraded; "halley class status ${className}" shows which are left, and why`
   return new HalleyError('INDEX_BUILDING', message, details)
 }
@@ -514,9 +562,12 @@ export function isBlocked({ details }: HalleyError): boolean {
 
 /** A misspelled option would otherwise widen the query. */
 function checkOptions(options: unknown, known: readonly string[]): void {
-  const isStray = ([name, value]: [string, unknown]): boolean => value !== undefined && !known.includes(name)
+  const isStray = ([name, value]: [string, unknown]): boolean =>
+    value !== undefined && !known.includes(name)
   if (!isPlainObject(options))
-    throw invalidRequest(`the query must be an object, and can have only these: ${known.join(', ')}`)
+    throw invalidRequest(
+      `the query must be an object, and can have only these: ${known.join(', ')}`
+    )
   const [stray] = Object.entries(options).find(isStray) ?? []
   if (stray !== undefined) throw invalidRequest(unknownName('the query', stray, known))
 }

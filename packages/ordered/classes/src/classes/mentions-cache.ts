@@ -10,7 +10,9 @@ const DESTRUCTURED = String.raw`[{,]\s*cached\b[^{}]{0,200}\}\s*=\s*`
 /** Whether the code takes `cached` from `comet`, or from a variable that holds it. */
 export function mentionsCache(source: string): boolean {
   if (!source.includes('cached')) return false
-  const aliases = new Set(Array.from(source.matchAll(ALIAS), ([, name = '']) => name.replaceAll('$', '\\$')))
+  const aliases = new Set(
+    Array.from(source.matchAll(ALIAS), ([, name = '']) => name.replaceAll('$', '\\$'))
+  )
   const host = String.raw`(?<![\w$])(?:${[COMET, ...aliases].join('|')})(?![\w$])`
   const member = String.raw`\s*(?:\??\.cached\b|\[["']cached["']\])`
   return new RegExp(`${host}${member}|${DESTRUCTURED}${host}(?![.[])`).test(source)

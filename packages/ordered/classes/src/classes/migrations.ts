@@ -20,7 +20,9 @@ export class UnfinishedMigrations {
 
   /** Undefined if there are none. */
   get count(): Migrating | undefined {
-    const failing = [...this.#timers.values()].filter(({ failures }) => failures !== undefined).length
+    const failing = [...this.#timers.values()].filter(
+      ({ failures }) => failures !== undefined
+    ).length
     return this.#timers.size === 0 ? undefined : { instances: this.#timers.size, failing }
   }
 
@@ -36,7 +38,8 @@ export class UnfinishedMigrations {
       if (timer === undefined) continue
       this.#timers.set(key, timer)
       const progress = this.#named.length < NAMED && version && migrationProgressOf(version.state)
-      const [name, after] = Object.entries(progress || {}).find(([, reached]) => reached !== true) ?? []
+      const [name, after] =
+        Object.entries(progress || {}).find(([, reached]) => reached !== true) ?? []
       if (name !== undefined)
         this.#named.push({ id: key.slice(className.length + 1), name, after: `${after}` })
     }

@@ -2,7 +2,13 @@
 // Sending them in that order is not enough: they could overtake each other while a JWT is verified or a leader changes. So a call names its predecessor
 // (`after`). If that is impossible, or the coordinator refuses it, the call is sent only when its predecessor has run.
 import { randomUUID } from 'node:crypto'
-import { type AnyClass, type AnyQueries, type Remote, type RemoteQueries, remote } from '@halley/aso/remote'
+import {
+  type AnyClass,
+  type AnyQueries,
+  type Remote,
+  type RemoteQueries,
+  remote
+} from '@halley/aso/remote'
 import { HalleyError } from '@halley/local-client'
 import { isPlainObject, VALUE_DEPTH, type Value, withValueOnly } from '@halley/model'
 import type { CallOptions, Classes, QueryOptions } from './api.ts'
@@ -38,7 +44,8 @@ export function objectOf<T = AnyClass>(
     const [earlier, farAhead] = [queue.at(-1), queue.at(-PIPELINED)]
     const args = (earlier === undefined ? given : copyOf(given, 0)) as Value[]
     const [sent, ran] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
-    const idempotencyKey = earlier === undefined || options.idempotencyKey ? undefined : randomUUID()
+    const idempotencyKey =
+      earlier === undefined || options.idempotencyKey ? undefined : randomUUID()
     const queued = { idempotencyKey, sent: sent.promise, ran: ran.promise }
     ofNode.set(key, queue)
     if (queue.push(queued) > PIPELINED) queue.shift()
@@ -80,7 +87,10 @@ export function objectOf<T = AnyClass>(
     }
   }
 
-  return remote({ call, watch: (method, args) => classes.watch(name, id, method, args as Value[], options) })
+  return remote({
+    call,
+    watch: (method, args) => classes.watch(name, id, method, args as Value[], options)
+  })
 }
 
 /** `node.queries`: the typed form of `callQuery` and `watchQuery`. */
@@ -106,13 +116,15 @@ function copyOf(value: unknown, depth: number, copies = new Map<unknown, unknown
   if (value instanceof Uint8Array) return Uint8Array.from(value)
   if (value instanceof Date) return new Date(value)
   const isCollection = value instanceof Map || value instanceof Set
-  if (depth > VALUE_DEPTH || !(isCollection || Array.isArray(value) || isPlainObject(value))) return value
+  if (depth > VALUE_DEPTH || !(isCollection || Array.isArray(value) || isPlainObject(value)))
+    return value
   if (copies.has(value)) return copies.get(value)
   // A cycle finds the original here.
   copies.set(value, value)
   const inner = (part: unknown) => copyOf(part, depth + 1, copies)
   let copy: unknown
-  if (value instanceof Map) copy = new Map(Array.from(value, ([key, part]) => [inner(key), inner(part)]))
+  if (value instanceof Map)
+    copy = new Map(Array.from(value, ([key, part]) => [inner(key), inner(part)]))
   else if (value instanceof Set) copy = new Set(Array.from(value, inner))
   else if (Array.isArray(value)) copy = value.map(inner)
   else copy = Object.fromEntries(Object.entries(value).map(([name, part]) => [name, inner(part)]))

@@ -30,7 +30,11 @@ export function openWarnings(
     warnings.push(
       `on an open network a call may use only ${limits}; test the class with createTestNetwork({ open: true })`
     )
-  if (Object.keys(indexes).length > 0 && !open.exporters.includes('*') && !open.queriers?.includes('*')) {
+  if (
+    Object.keys(indexes).length > 0 &&
+    !open.exporters.includes('*') &&
+    !open.queriers?.includes('*')
+  ) {
     // Any node may come to lead a group, and then has to check unique keys.
     const [failing, named] = Object.values(indexes).some(({ unique }) => unique)
       ? ['queries of indexes and calls that take a unique key', "'*'"]
@@ -51,7 +55,10 @@ export function openWarnings(
 }
 
 /** Marks a listing that misses instances because this node may not list them all. That is no fault, and asking again does not help. */
-export function partialMark({ self, open }: Parts, silent: readonly string[]): { isPartial?: true } {
+export function partialMark(
+  { self, open }: Parts,
+  silent: readonly string[]
+): { isPartial?: true } {
   const isRestricted = open?.exporters.every((id) => id !== self && id !== '*')
   return isRestricted && silent.length > 0 ? { isPartial: true } : {}
 }

@@ -7,7 +7,14 @@ import type { ClassOptions, InstancesOptions, TryUpgradeOptions } from './api.ts
 
 const VERSION = { ...OWNERSHIP, code: true, percent: true } as const
 
-const CALLER = { address: true, user: true, jwt: true, actAs: true, proof: true, isVisitor: true } as const
+const CALLER = {
+  address: true,
+  user: true,
+  jwt: true,
+  actAs: true,
+  proof: true,
+  isVisitor: true
+} as const
 
 const METHODS = {
   deploy: { ...VERSION, dryRun: true } satisfies OptionNames<ClassOptions>,

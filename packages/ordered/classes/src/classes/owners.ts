@@ -6,7 +6,13 @@
 //
 //   proof            <public key>.<milliseconds since 1970>.<signature>
 //   what is signed   "halley owner 1 " and that time
-import { classOwnerText, HalleyError, isSignedText, proveOwner, publicKeyFor } from '@halley/local-client'
+import {
+  classOwnerText,
+  HalleyError,
+  isSignedText,
+  proveOwner,
+  publicKeyFor
+} from '@halley/local-client'
 import { defined, RESERVED_PREFIX } from '@halley/model'
 import type { ClassCreator } from '@halley/objects'
 import type { Ownership } from './api.ts'
@@ -61,7 +67,10 @@ export function newOwner(parts: Parts, given: Ownership = {}): { readonly owner?
 }
 
 /** The creator of a new class. A private cluster notes the node too, because strangers may reach it later. */
-export function newCreator(parts: Parts, given: Ownership): { owner: string } | { creator: string } {
+export function newCreator(
+  parts: Parts,
+  given: Ownership
+): { owner: string } | { creator: string } {
   const { owner } = newOwner(parts, given)
   return owner === undefined ? { creator: parts.self } : { owner }
 }
@@ -70,7 +79,12 @@ export function newCreator(parts: Parts, given: Ownership): { owner: string } | 
  * Something that an import creates. If it had an owner, it belongs to the importer's key, so that a backup outlives a lost one.
  * @throws HalleyError NOT_OWNER if it would be left without one on an open network
  */
-export function adopted<T extends ClassCreator>(parts: Parts, what: string, item: T, given: Ownership): T {
+export function adopted<T extends ClassCreator>(
+  parts: Parts,
+  what: string,
+  item: T,
+  given: Ownership
+): T {
   const { owner, ...rest } = item
   if (owner === undefined) return item
   const importer = newOwner(parts, given)
@@ -80,7 +94,9 @@ export function adopted<T extends ClassCreator>(parts: Parts, what: string, item
 
 /** The latest release that has an owner. Later stored releases may lack one. */
 export function ownedRelease(releases: unknown): { readonly owner: string } | undefined {
-  return Array.isArray(releases) ? releases.findLast((one) => typeof one?.owner === 'string') : undefined
+  return Array.isArray(releases)
+    ? releases.findLast((one) => typeof one?.owner === 'string')
+    : undefined
 }
 
 /**

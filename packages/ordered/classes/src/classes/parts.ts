@@ -9,7 +9,15 @@ import {
   type RowsOptions,
   type SignIn
 } from '@halley/local-client'
-import type { Caller, Failure, GetRequest, MethodRun, ObjectLimits, Sibling, Timer } from '@halley/model'
+import type {
+  Caller,
+  Failure,
+  GetRequest,
+  MethodRun,
+  ObjectLimits,
+  Sibling,
+  Timer
+} from '@halley/model'
 import type { Invocation, ObjectsOptions, Outcome, Resumption, Waiting } from '@halley/objects'
 import type { IndexAnswer, IndexQuestion, RoomQuery, RoomResult } from '@halley/order'
 import type { Tally } from '../activity/tally.ts'
@@ -127,7 +135,10 @@ export interface ScannedPage {
   readonly next?: string | undefined
 }
 
-export function clientOf({ clients }: ClassParts, { ordered }: { readonly ordered: boolean }): Client {
+export function clientOf(
+  { clients }: ClassParts,
+  { ordered }: { readonly ordered: boolean }
+): Client {
   return ordered ? clients.ordered : clients.plain
 }
 
@@ -136,9 +147,13 @@ export function scannerOf(parts: ClassParts, { ordered }: { readonly ordered: bo
 }
 
 /** Asks all groups about an index. @throws HalleyError */
-export async function askGroups({ askIndex }: ClassParts, question: IndexQuestion): Promise<IndexAnswer> {
+export async function askGroups(
+  { askIndex }: ClassParts,
+  question: IndexQuestion
+): Promise<IndexAnswer> {
   const answer = await askIndex?.(question)
-  if (answer === undefined) throw new HalleyError('INDEX_UNSUPPORTED', 'this node cannot reach indexes')
+  if (answer === undefined)
+    throw new HalleyError('INDEX_UNSUPPORTED', 'this node cannot reach indexes')
   if ('code' in answer) throw errorOf(answer)
   return answer
 }

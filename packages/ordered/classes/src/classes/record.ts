@@ -75,10 +75,30 @@ const KEPT_VERSIONS = 10
 
 export function isClassRecord(value: unknown): value is ClassRecord {
   const record = { ...(value as Partial<ClassRecord>) }
-  const { ordered, versions, percent, stable, methods, state, failures, progress, stall, migrating } = record
-  const { queries = [], owner = '', cursorSecret = '', firstVersion = 1, round = 1, heldUntil = 0 } = record
-  const isList = <T>(list: readonly T[] | undefined, isItem: (item: Partial<T>) => boolean): boolean =>
-    Array.isArray(list) && list.every((item) => isItem({ ...item }))
+  const {
+    ordered,
+    versions,
+    percent,
+    stable,
+    methods,
+    state,
+    failures,
+    progress,
+    stall,
+    migrating
+  } = record
+  const {
+    queries = [],
+    owner = '',
+    cursorSecret = '',
+    firstVersion = 1,
+    round = 1,
+    heldUntil = 0
+  } = record
+  const isList = <T>(
+    list: readonly T[] | undefined,
+    isItem: (item: Partial<T>) => boolean
+  ): boolean => Array.isArray(list) && list.every((item) => isItem({ ...item }))
   const isNumber = (number: unknown): boolean =>
     Number.isInteger(number) && Number(number) >= 1 && Number(number) < 2 ** 40
   const isVersion = ({ version, hash, trial }: Partial<VersionView>): boolean =>
@@ -160,8 +180,12 @@ export function targetOf(record: ClassRecord, key: string): ClassVersion {
 }
 
 /** Returns a function that finds an instance's version from the hashes of its stubs, or undefined if the object is not an instance. */
-export function versionReader(record: ClassRecord): (codeHashes: readonly string[]) => number | undefined {
-  const byStub = new Map(record.versions.map((version) => [sha256(stubOf(version)), version.version]))
+export function versionReader(
+  record: ClassRecord
+): (codeHashes: readonly string[]) => number | undefined {
+  const byStub = new Map(
+    record.versions.map((version) => [sha256(stubOf(version)), version.version])
+  )
   return (codeHashes) => {
     const found = codeHashes.flatMap((hash) => byStub.get(hash) ?? [])
     return found.length === 0 ? undefined : Math.min(...found)
@@ -203,7 +227,9 @@ export function deployed(
   // Deploying the same code can only widen its canary, because no instance goes back. A paused version spreads only after a resume.
   if (isKnownVersion && (percent <= before.percent || before.isPaused)) return before
   const replaced = { ...latestOf(before), ...(before.percent < 100 && { percent: before.percent }) }
-  const versions = isKnownVersion ? before.versions : [...before.versions.slice(0, -1), replaced, added]
+  const versions = isKnownVersion
+    ? before.versions
+    : [...before.versions.slice(0, -1), replaced, added]
   const stable = percent === 100 ? latestOf({ versions }).version : before.stable
   const { owner, creator, cursorSecret, firstVersion } = before
   return {
@@ -238,7 +264,10 @@ export function paused(name: string, record: ClassRecord): ClassRecord {
 export function resumed(record: ClassRecord): ClassRecord {
   const { isPaused, ...rest } = record
   if (!isPaused) return record
-  const whole = record.percent === 100 && { stable: latestOf(record).version, former: record.stable }
+  const whole = record.percent === 100 && {
+    stable: latestOf(record).version,
+    former: record.stable
+  }
   return reopened({ ...rest, ...whole }, false)
 }
 
@@ -258,7 +287,9 @@ export function rolledBack(record: ClassRecord, wantedHash: string): ClassRecord
   if (hash === wantedHash) return resumed(record)
   return {
     ...record,
-    versions: record.versions.map((one) => (one.hash === hash ? { ...one, isRolledBack: true } : one))
+    versions: record.versions.map((one) =>
+      one.hash === hash ? { ...one, isRolledBack: true } : one
+    )
   }
 }
 
@@ -317,7 +348,9 @@ export function withUnknownVersion(
   version: VersionView,
   isOpenNetwork: boolean
 ): ClassRecord {
-  const isKnown = record.versions.some((one) => one.version === version.version && one.hash === version.hash)
+  const isKnown = record.versions.some(
+    (one) => one.version === version.version && one.hash === version.hash
+  )
   const lead = version.version - latestOf(record).version
   if (isKnown || lead < 0 || lead > MAX_LEAD || !takesCalls(record)) return record
   const continued = imported(name, record, { ...record, versions: [version] }) ?? record
@@ -338,7 +371,8 @@ export function reopened(record: ClassRecord, isImporting: boolean): ClassRecord
 
 export function withFailure(record: ClassRecord, failure: FailedUpgrade): ClassRecord {
   const { failures } = record
-  if (failures.length >= MAX_REPORTED_FAILURES || failures.some(({ id }) => id === failure.id)) return record
+  if (failures.length >= MAX_REPORTED_FAILURES || failures.some(({ id }) => id === failure.id))
+    return record
   return { ...record, failures: [...failures, failure] }
 }
 
@@ -366,7 +400,8 @@ export function swept(before: ClassRecord, pass: Progress): ClassRecord {
   const byId = new Map([...(earlier?.failures ?? []), ...pass.failures].map((one) => [one.id, one]))
   const failures = [...byId.values()].slice(0, MAX_REPORTED_FAILURES)
   // A pass that brings nothing new leaves the catalog alone.
-  if (missing.length === earlier?.missing.length && nodes.length === earlier.nodes.length) return before
+  if (missing.length === earlier?.missing.length && nodes.length === earlier.nodes.length)
+    return before
   if (missing.length > 0)
     return {
       ...record,

@@ -5,7 +5,13 @@
 // as it was.
 import { withCurrentUpgrade } from '@halley/aso/construction'
 import { decodedRow, encodedRow } from '@halley/class-model'
-import { checked, type ExportedVersion, errorOf, HalleyError, invalidRequest } from '@halley/local-client'
+import {
+  checked,
+  type ExportedVersion,
+  errorOf,
+  HalleyError,
+  invalidRequest
+} from '@halley/local-client'
 import {
   bareKey,
   besidesValue,
@@ -81,7 +87,11 @@ export class Seeds {
    * @param versions well-formed
    * @throws HalleyError REQUEST_INVALID, VALUE_INVALID, CONFLICT, NOT_OWNER, and the failures of the constructor
    */
-  async admit(key: Key, versions: readonly ExportedVersion[], ownership: Ownership): Promise<Admitted> {
+  async admit(
+    key: Key,
+    versions: readonly ExportedVersion[],
+    ownership: Ownership
+  ): Promise<Admitted> {
     const name = this.#catalog.nameOf(key)
     if (!isClassName(name)) return { versions }
     const isEmpty = versions.every(isPlaceholder)
@@ -98,7 +108,9 @@ export class Seeds {
     for (const version of versions) {
       check(name, record, key, version)
       const isSeed = isHandWritten(version) && version.code === undefined
-      admitted.push(isSeed ? await this.#instanceOf(name, record, key, version) : { versions: [version] })
+      admitted.push(
+        isSeed ? await this.#instanceOf(name, record, key, version) : { versions: [version] }
+      )
     }
     return { ...admitted[0], versions: admitted.flatMap((one) => one.versions) }
   }
@@ -111,7 +123,12 @@ export class Seeds {
   }
 
   /** Creates the instance as a first call would, without its sends, and then sets the fields of the seed. */
-  async #instanceOf(name: string, record: ClassRecord, key: Key, seed: ExportedVersion): Promise<Admitted> {
+  async #instanceOf(
+    name: string,
+    record: ClassRecord,
+    key: Key,
+    seed: ExportedVersion
+  ): Promise<Admitted> {
     const { self, wall, evaluate, isPrivate, queries } = this.#parts
     const target = targetOf(record, bareKey(key))
     const code = await this.#parts.sources.get(target.hash)
@@ -139,7 +156,12 @@ export class Seeds {
     const put = await run({ event: 'put' })
     const created = put.ok && !('chain' in put) && put.decision !== 'refuse' ? put : trial
     const initial = splitFields(created.state) as State
-    const given = stateOf(name, splitFields(encodeValueOf(seed, 'the value')) as State, initial, fields)
+    const given = stateOf(
+      name,
+      splitFields(encodeValueOf(seed, 'the value')) as State,
+      initial,
+      fields
+    )
 
     // A get with an empty array runs no method. It fails if the state is too large for the class.
     const state = checked(() => withinSize(joinFields(given), 'the value', PLAIN_VALUE_BYTES))
@@ -147,7 +169,9 @@ export class Seeds {
     if (!loaded.ok) throw errorOf(loaded.failure)
 
     const { handlers, timers, declaration } = created
-    const value = declaration ? checked(() => withCrdtFields(declaration, state, record.ordered, now)) : state
+    const value = declaration
+      ? checked(() => withCrdtFields(declaration, state, record.ordered, now))
+      : state
     const first = firstTimers({ source: stubOf(target), handlers }, timers, {
       key,
       now,
@@ -189,7 +213,9 @@ function check(name: string, record: ClassRecord, key: Key, version: ExportedVer
   // The instances of a class that is being removed may return in another kind.
   if (!isHandWritten(version) && (stub === undefined || record.state === 'removing')) return
   if (stub === undefined && record.isWorkflow)
-    throw invalidRequest(`the key is that of a run of the workflow ${name}, and a run has to be started`)
+    throw invalidRequest(
+      `the key is that of a run of the workflow ${name}, and a run has to be started`
+    )
   if (record.ordered !== isOrdered(key))
     throw invalidRequest(
       record.ordered
@@ -197,21 +223,31 @@ function check(name: string, record: ClassRecord, key: Key, version: ExportedVer
         : `the instances of the class ${name} are always-writable; leave out "ordered"`
     )
   if (formOf(encodeValueOf(version, 'the value')) !== 'an object')
-    throw new HalleyError('VALUE_INVALID', `the value of an instance of ${name} is an object with its fields`)
+    throw new HalleyError(
+      'VALUE_INVALID',
+      `the value of an instance of ${name} is an object with its fields`
+    )
   if (stub !== undefined && !version.handlers?.includes('onGet'))
     throw invalidRequest('the "handlers" of an instance have to be as in an export')
   if (!isHandWritten(version)) return
   if (record.state === 'removing')
     throw new HalleyError('CONFLICT', `the class ${name} is being removed; deploy it again first`)
-  const isKnown = record.versions.some((one) => one.version === stub?.version && one.hash === stub.hash)
+  const isKnown = record.versions.some(
+    (one) => one.version === stub?.version && one.hash === stub.hash
+  )
   if (version.code !== undefined && !isKnown)
-    throw invalidRequest(`the code is no version of the class ${name}; leave out "code" and "handlers"`)
-  if (bareKey(key) === `${name}/`) throw new HalleyError('KEY_INVALID', `the key has no id after "${name}/"`)
+    throw invalidRequest(
+      `the code is no version of the class ${name}; leave out "code" and "handlers"`
+    )
+  if (bareKey(key) === `${name}/`)
+    throw new HalleyError('KEY_INVALID', `the key has no id after "${name}/"`)
 }
 
 /** The initial state with the given values. A private field may be given without its `#`. @throws HalleyError VALUE_INVALID */
 function stateOf(name: string, given: State, initial: State, fields: ClassFields): State {
-  const known = [...new Set([...fields.valued, ...fields.empty, ...fields.optional, ...initial.keys()])]
+  const known = [
+    ...new Set([...fields.valued, ...fields.empty, ...fields.optional, ...initial.keys()])
+  ]
   const renamed = new Map(renamedFields([...given.keys()], known))
   const entries = [...given].map(([written, value]): [string, EncodedValue] => {
     const field = renamed.get(written) ?? written
@@ -229,7 +265,10 @@ function stateOf(name: string, given: State, initial: State, fields: ClassFields
   const state = new Map([...initial, ...entries])
   const missing = fields.valued.find((field) => !state.has(field))
   if (fields.failure === undefined || missing === undefined) return state
-  throw new HalleyError('VALUE_INVALID', `the field ${missing} needs a value, because ${fields.failure}`)
+  throw new HalleyError(
+    'VALUE_INVALID',
+    `the field ${missing} needs a value, because ${fields.failure}`
+  )
 }
 
 /** The kind of a value, in words. Undefined for null, which says nothing about the type. On another kind, methods would throw, or add 1 to "5". */

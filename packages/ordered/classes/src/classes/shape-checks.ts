@@ -78,8 +78,17 @@ export class ShapeChecks {
     let shape = UNKNOWN
     try {
       shape = await reading
-      const trial = record.versions.find((one) => one.version === version && one.hash === hash)?.trial
-      return { ...shape, version, hash, origin: first.version, indexes: definitionsOf(first), trial }
+      const trial = record.versions.find(
+        (one) => one.version === version && one.hash === hash
+      )?.trial
+      return {
+        ...shape,
+        version,
+        hash,
+        origin: first.version,
+        indexes: definitionsOf(first),
+        trial
+      }
     } finally {
       // An unknown shape is not cached: an import may still bring the code, and a trial may have failed under load.
       if (shape.fields === undefined) this.#shapes.delete(hash)
@@ -91,7 +100,10 @@ export class ShapeChecks {
     if (code === undefined) return UNKNOWN
     const version = { code, ordered: true }
     const later = { ...this.#parts, wall: () => this.#parts.wall() + TRIALS_APART_MS }
-    const [first, second] = [await tried(this.#parts, 'one', version), await tried(later, 'other', version)]
+    const [first, second] = [
+      await tried(this.#parts, 'one', version),
+      await tried(later, 'other', version)
+    ]
     if (first === undefined || second === undefined) return UNKNOWN
     const { fields, outcome } = first
     const initial = new Map<string, Value>()

@@ -61,7 +61,9 @@ export function fitOf(reader: Shape, index: string, instance: Shape): Fit {
   }
   const definition = reader.indexes[index] as IndexDefinition
   const later =
-    (reader.trial?.instances ?? 0) < LARGE_CLASS.instances ? { ...reader, trial: undefined } : reader
+    (reader.trial?.instances ?? 0) < LARGE_CLASS.instances
+      ? { ...reader, trial: undefined }
+      : reader
   const missing: Record<string, Value> = {}
   for (const path of pathsOf(definition)) {
     const misfit = changeOf(path, instance, later)
@@ -82,7 +84,12 @@ export function fitByNotes(reader: Shape, index: string, instance: Shape): Fit {
   const [from, to] = [instance.notes, reader.notes]
   if (!from || !to) return { misfit: 'does not list what its upgrade writes' }
   const writes = (path: string, earlier: UpgradeNotes, later: UpgradeNotes): boolean =>
-    hasNewWrite(path, earlier, later, typeof (reader.initial.get(fieldOf(path)) ?? null) !== 'object')
+    hasNewWrite(
+      path,
+      earlier,
+      later,
+      typeof (reader.initial.get(fieldOf(path)) ?? null) !== 'object'
+    )
   const isEdited =
     reader.fields?.hasOnUpgrade !== false && (to.digest === undefined || to.digest !== from.digest)
   const changed = pathsOf(reader.indexes[index]).find(
@@ -99,7 +106,8 @@ export function fitByNotes(reader: Shape, index: string, instance: Shape): Fit {
 /** Undefined if an upgrade leaves this field of a state as it is. */
 function changeOf(path: string, earlier: Shape, later: Shape): string | undefined {
   const field = fieldOf(path)
-  const getsValue = later.fields?.valued.includes(field) && earlier.fields?.valued.includes(field) === false
+  const getsValue =
+    later.fields?.valued.includes(field) && earlier.fields?.valued.includes(field) === false
   if (getsValue || (has(later, field) && !has(earlier, field))) return `adds the field ${field}`
   if (!has(later, field)) return `removes the field ${field}`
   const [was, is] = [typeIn(earlier, path), typeIn(later, path)]

@@ -171,7 +171,9 @@ export class Sources {
   async #fetch(hash: string): Promise<string> {
     const { clients, cache } = this.#parts
     const { value: first } = await clients.ordered.get(sourceKeyOf(hash))
-    const pieces = await Promise.all(pieceKeysOf(hash, first).map((key) => clients.ordered.get(key)))
+    const pieces = await Promise.all(
+      pieceKeysOf(hash, first).map((key) => clients.ordered.get(key))
+    )
     const bytes = pieces.map(({ value }) => value).filter((value) => value instanceof Uint8Array)
     const value = typeof first === 'string' ? first : Buffer.concat(bytes).toString()
     if (sha256(value) !== hash)
@@ -186,7 +188,10 @@ export class Sources {
 }
 
 function unlisted({ version, hash }: ClassVersion): never {
-  throw new HalleyError('NOT_OWNER', `its creator has deployed no version ${version} with the hash ${hash}`)
+  throw new HalleyError(
+    'NOT_OWNER',
+    `its creator has deployed no version ${version} with the hash ${hash}`
+  )
 }
 
 export function sourceKeyOf(hash: string): string {

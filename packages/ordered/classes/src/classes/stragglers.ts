@@ -60,7 +60,12 @@ export class Stragglers {
     for (const { code } of siblings) {
       const stub = code && parseStub(code.source)
       const target = stub && this.#catalog.classOf(key)
-      if (stub && target && stub.version < target.version && this.#failed.get(key) !== target.version)
+      if (
+        stub &&
+        target &&
+        stub.version < target.version &&
+        this.#failed.get(key) !== target.version
+      )
         this.#notice(this.#catalog.nameOf(key), key)
     }
   }
@@ -79,7 +84,8 @@ export class Stragglers {
       const earlier = before.get(name)
       if (isSameRollout(record, earlier)) continue
       if (record.ordered) {
-        if (record.state === 'current' && turns.delete(name)) void this.#lookThrough(name, record, RELIST_MS)
+        if (record.state === 'current' && turns.delete(name))
+          void this.#lookThrough(name, record, RELIST_MS)
       } else if (record.state === 'current' && latestOf(record).version > 1)
         void this.#lookThrough(name, record, SETTLE_MS)
       // Only if this node has missed the removal. Otherwise its copies may be those of an import that is about to bring the class back.

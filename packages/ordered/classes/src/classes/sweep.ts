@@ -114,7 +114,11 @@ export class Sweeps {
     let isWoken = false
     let awaitedImport: string | undefined
     let checkedRound: number | undefined
-    for (let record = this.#recordToSweep(name); record !== undefined; record = this.#recordToSweep(name)) {
+    for (
+      let record = this.#recordToSweep(name);
+      record !== undefined;
+      record = this.#recordToSweep(name)
+    ) {
       const stage = stageOf(record)
       const woken = new Promise<true>((resolve) =>
         this.#running.set(name, { stage, wake: () => resolve(true) })
@@ -131,7 +135,8 @@ export class Sweeps {
           awaitedImport = rolloutOf(record)
         // A node that has had its turn leaves the lease to the others, which the same change has woken.
         else if (isWoken && progressOf(record)?.nodes.includes(this.#parts.self)) waitMs = pauseMs()
-        else if (await lease.hold()) await this.#pass(name, record, lease).finally(() => lease.release())
+        else if (await lease.hold())
+          await this.#pass(name, record, lease).finally(() => lease.release())
         else await this.#catalog.read()
         this.#stalls.delete(name)
       } catch (error) {
@@ -139,7 +144,9 @@ export class Sweeps {
         if (this.#recordToSweep(name) === undefined) break
         waitMs = pauseMs()
         failures++
-        this.#parts.warn(`the sweep of the class ${name} continues in ${waitMs / 1_000} s: ${error.message}`)
+        this.#parts.warn(
+          `the sweep of the class ${name} continues in ${waitMs / 1_000} s: ${error.message}`
+        )
         await this.#report(name, { rollout: rolloutOf(record), reason: shortened(error.message) })
       }
       isWoken = (await Promise.race([woken, this.#parts.sleep(waitMs)])) === true
@@ -153,7 +160,9 @@ export class Sweeps {
     this.#stalls.set(name, stall)
     try {
       await this.#catalog.update(name, (now) =>
-        now && stallOf(now, stall) !== undefined && stallOf(now) !== stall.reason ? { ...now, stall } : now
+        now && stallOf(now, stall) !== undefined && stallOf(now) !== stall.reason
+          ? { ...now, stall }
+          : now
       )
     } catch (error) {
       // The log has the reason. A node that cannot write the catalog cannot take the lease either, so each has a reason of its own.
@@ -167,7 +176,10 @@ export class Sweeps {
     for (const stub of codes.flatMap((code) => parseStub(code) ?? [])) {
       const version = { ...stub, deployedAt: Math.round(this.#parts.wall()) }
       if (withUnknownVersion(name, record, version, isOpen) !== record)
-        await this.#catalog.update(name, (now) => now && withUnknownVersion(name, now, version, isOpen))
+        await this.#catalog.update(
+          name,
+          (now) => now && withUnknownVersion(name, now, version, isOpen)
+        )
     }
   }
 
@@ -247,7 +259,8 @@ export class Sweeps {
     // Listing the timers is expensive.
     if (!takesCalls(record) || !record.ordered || !(await this.#mayMigrate(record))) return true
     const { scanOrdered, steady } = this.#parts
-    const isMine = async () => isSameRollout(record, this.#recordToSweep(name)) && (await lease.hold())
+    const isMine = async () =>
+      isSameRollout(record, this.#recordToSweep(name)) && (await lease.hold())
     const unfinished = new UnfinishedMigrations()
     for await (const { objects } of scan(scanOrdered, name, undefined, true)) {
       if (!(await isMine())) return false
@@ -266,7 +279,8 @@ export class Sweeps {
   /** Whether a version that instances get has migrations. Code that is lost runs none. */
   async #mayMigrate({ versions, stable }: ClassRecord): Promise<boolean> {
     for (const { version, hash } of versions)
-      if (version >= stable && hasMigrations((await this.#parts.sources.getIfKept(hash)) ?? '')) return true
+      if (version >= stable && hasMigrations((await this.#parts.sources.getIfKept(hash)) ?? ''))
+        return true
     return false
   }
 
@@ -295,7 +309,9 @@ function stageOf(record: ClassRecord | undefined): string {
 
 /** The sources that these classes need. */
 export function hashesIn(records: Iterable<ClassRecord>): Set<string> {
-  const versions = [...records].flatMap(({ state, versions }) => (state === 'removed' ? [] : versions))
+  const versions = [...records].flatMap(({ state, versions }) =>
+    state === 'removed' ? [] : versions
+  )
   return new Set(versions.map(({ hash }) => hash))
 }
 

@@ -30,10 +30,18 @@ export function differencesOf(state: EncodedValue, upgraded: Upgraded): Change[]
   const rows = attached
     .filter(([name]) => name.startsWith(ROWS_TABLE))
     .flatMap(([name, value]) =>
-      changeOf('rows', keyText(name.slice(ROWS_TABLE.length)), jsonOf(formerRows.get(name)), jsonOf(value))
+      changeOf(
+        'rows',
+        keyText(name.slice(ROWS_TABLE.length)),
+        jsonOf(formerRows.get(name)),
+        jsonOf(value)
+      )
     )
   const timed = timers.map(
-    ({ type, name }): Change => ({ what: `the timer ${name}`, change: type === 'set' ? 'set' : 'removed' })
+    ({ type, name }): Change => ({
+      what: `the timer ${name}`,
+      change: type === 'set' ? 'set' : 'removed'
+    })
   )
   const sent = sends.map(({ kind }): Change => ({ what: `a ${kind}`, change: 'sent' }))
   return [...fields, ...rows, ...timed, ...sent]
@@ -48,15 +56,25 @@ function changeOf(what: string, path: string, before: unknown, after: unknown): 
     const inner = entriesOf(from, to).find(([, a, b]) => !isSame(a, b))
     // A date, a map or a set is shown whole.
     if (inner === undefined || inner[0].startsWith('$')) break
-    ;[at, from, to] = [Array.isArray(from) ? `${at}[${inner[0]}]` : `${at}.${inner[0]}`, inner[1], inner[2]]
+    ;[at, from, to] = [
+      Array.isArray(from) ? `${at}[${inner[0]}]` : `${at}.${inner[0]}`,
+      inner[1],
+      inner[2]
+    ]
   }
   const shown = (value: unknown) => (value === undefined ? value : shortened(JSON.stringify(value)))
-  return [{ what, change, path: shortened(at), ...defined({ before: shown(from), after: shown(to) }) }]
+  return [
+    { what, change, path: shortened(at), ...defined({ before: shown(from), after: shown(to) }) }
+  ]
 }
 
-function* entriesOf(before: object = {}, after: object = {}): Generator<[string, unknown, unknown]> {
+function* entriesOf(
+  before: object = {},
+  after: object = {}
+): Generator<[string, unknown, unknown]> {
   const [from, to] = [new Map(Object.entries(before)), new Map(Object.entries(after))]
-  for (const name of new Set([...from.keys(), ...to.keys()])) yield [name, from.get(name), to.get(name)]
+  for (const name of new Set([...from.keys(), ...to.keys()]))
+    yield [name, from.get(name), to.get(name)]
 }
 
 function jsonOf(bytes: EncodedValue | null | undefined): unknown {
@@ -65,9 +83,14 @@ function jsonOf(bytes: EncodedValue | null | undefined): unknown {
 
 function isSame(a: unknown, b: unknown): boolean {
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b
-  return Array.isArray(a) === Array.isArray(b) && entriesOf(a, b).every(([, from, to]) => isSame(from, to))
+  return (
+    Array.isArray(a) === Array.isArray(b) &&
+    entriesOf(a, b).every(([, from, to]) => isSame(from, to))
+  )
 }
 
 function shortened(text: string): string {
-  return text.length > SHOWN_CHARACTERS ? `${text.slice(0, SHOWN_CHARACTERS).toWellFormed()}…` : text
+  return text.length > SHOWN_CHARACTERS
+    ? `${text.slice(0, SHOWN_CHARACTERS).toWellFormed()}…`
+    : text
 }

@@ -45,14 +45,22 @@ export async function tryUpgrade(
     throw invalidRequest('"next" is that of the page before, and "limit" at least 1')
   const upgrade = new Upgrade(parts, after.ordered, code)
   const stable = before.versions.find(({ version }) => version === before.stable)
-  const report = new Report(triedIndexes(stable?.indexes), triedIndexes(latestOf(after).indexes), keys)
+  const report = new Report(
+    triedIndexes(stable?.indexes),
+    triedIndexes(latestOf(after).indexes),
+    keys
+  )
   const isUpgraded = (key: string, version: StoredVersion): boolean => {
     const [own, target] = [parseStub(version.code?.source), targetOf(after, key)]
     const isBehind = own !== undefined && own.version < target.version && own.hash !== target.hash
     return isBehind && target.hash === upgrade.hash
   }
   // An always-writable instance may have several versions. It has no rows and no indexes then.
-  const tryInstance = async (key: string, id: string, outdated: readonly StoredVersion[]): Promise<void> => {
+  const tryInstance = async (
+    key: string,
+    id: string,
+    outdated: readonly StoredVersion[]
+  ): Promise<void> => {
     const changes: Change[] = []
     for (const version of outdated) {
       const result = await upgrade.try(key, version)
@@ -130,7 +138,10 @@ class Report {
     const added = obstacles.filter(([index]) => !former.has(index))
     this.#unindexed += Number(added.length > 0)
     for (const [index, reason] of added)
-      this.#note(id, { code: 'INDEX_KEY_INVALID', message: `the index ${index} cannot hold it: ${reason}` })
+      this.#note(id, {
+        code: 'INDEX_KEY_INVALID',
+        message: `the index ${index} cannot hold it: ${reason}`
+      })
   }
 
   #note(id: string, { code, message: whole }: Failure): void {
@@ -140,7 +151,12 @@ class Report {
 
   page(next?: string): TriedUpgrade {
     return {
-      ...{ tried: this.tried, changed: this.#changed, failed: this.#failed, unindexed: this.#unindexed },
+      ...{
+        tried: this.tried,
+        changed: this.#changed,
+        failed: this.#failed,
+        unindexed: this.#unindexed
+      },
       ...{ skipped: this.skipped, unfinished: this.unfinished },
       differences: [...this.#differences.values()],
       failures: [...this.#failures.values()],
@@ -151,7 +167,11 @@ class Report {
   }
 }
 
-function count<T extends { readonly instances: number }>(kinds: Map<string, T>, kind: string, one: T): void {
+function count<T extends { readonly instances: number }>(
+  kinds: Map<string, T>,
+  kind: string,
+  one: T
+): void {
   const first = kinds.get(kind)
   if (first !== undefined) kinds.set(kind, { ...first, instances: first.instances + 1 })
   else if (kinds.size < KINDS) kinds.set(kind, one)

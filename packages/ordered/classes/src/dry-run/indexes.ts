@@ -16,7 +16,11 @@ import { type EncodedValue, sha256 } from '@halley/model'
 /** The most keys that are remembered, which take about 30 MB. Later instances are compared only with these. */
 const REMEMBERED_KEYS = 200_000
 
-export type TriedIndexes = readonly { name: string; definition: IndexDefinition; indexer: Indexer }[]
+export type TriedIndexes = readonly {
+  name: string
+  definition: IndexDefinition
+  indexer: Indexer
+}[]
 
 export function triedIndexes(definitions: IndexDefinitions = {}): TriedIndexes {
   return Object.entries(definitions).map(([name, definition]) => {
@@ -25,7 +29,11 @@ export function triedIndexes(definitions: IndexDefinitions = {}): TriedIndexes {
 }
 
 /** Why an instance with this state does not fit, by the name of the index. */
-export function obstaclesIn(indexes: TriedIndexes, id: string, state: EncodedValue): Map<string, string> {
+export function obstaclesIn(
+  indexes: TriedIndexes,
+  id: string,
+  state: EncodedValue
+): Map<string, string> {
   const found = new Map<string, string>()
   let [entries, bytes] = [0, 0]
   for (const { name, definition, indexer } of indexes) {
@@ -39,7 +47,10 @@ export function obstaclesIn(indexes: TriedIndexes, id: string, state: EncodedVal
 }
 
 /** Why the index cannot hold the instance, if so. */
-export function faultOf(definition: IndexDefinition, { types, failure }: Indexed): string | undefined {
+export function faultOf(
+  definition: IndexDefinition,
+  { types, failure }: Indexed
+): string | undefined {
   if (failure !== undefined) return failure
   for (const [at, declared] of declaredTypes(definition).entries()) {
     const [field, type] = [definition.key[at], types[at]]
@@ -74,7 +85,8 @@ export class TriedKeys {
         if (key === undefined) continue
         const hash = sha256(`${name} ${key}`)
         const holder = this.#holders.get(hash)
-        if (holder === undefined && this.#holders.size < REMEMBERED_KEYS) this.#holders.set(hash, id)
+        if (holder === undefined && this.#holders.size < REMEMBERED_KEYS)
+          this.#holders.set(hash, id)
         if (holder !== undefined && holder !== id) rivals.set(name, holder)
       }
     return rivals

@@ -90,7 +90,9 @@ export class Upgrade {
     const first = await this.#upgrade(key, version, probe)
     if (!usesRows && !(first.ok && first.attached)) return this.#migrate(key, NO_ATTACHMENTS, first)
     const rows = await this.#rowsOf(key)
-    return rows === undefined ? 'skipped' : this.#migrate(key, rows, await this.#upgrade(key, version, rows))
+    return rows === undefined
+      ? 'skipped'
+      : this.#migrate(key, rows, await this.#upgrade(key, version, rows))
   }
 
   async #upgrade(key: string, version: StoredVersion, rows: Attachments): Promise<Outcome> {
@@ -103,7 +105,11 @@ export class Upgrade {
   }
 
   /** Runs the batches that the migration's timer would run after the upgrade. */
-  async #migrate(key: string, formerRows: Attachments, upgrade: Outcome): Promise<Upgraded | Failure> {
+  async #migrate(
+    key: string,
+    formerRows: Attachments,
+    upgrade: Outcome
+  ): Promise<Upgraded | Failure> {
     if (!upgrade.ok) return upgrade.failure
     if (upgrade.decision === 'refuse') return NOT_UPGRADED
     const rows = new ChangedAttachments(formerRows)
@@ -113,13 +119,28 @@ export class Upgrade {
       for (const [name, value] of last.attached ?? []) rows.set(name, value)
       timers.push(...(last.timers ?? []).filter(({ name }) => name !== MIGRATION_TIMER))
       sends.push(...(last.sends ?? []))
-      const isUnfinished = last.timers?.findLast(({ name }) => name === MIGRATION_TIMER)?.type === 'set'
+      const isUnfinished =
+        last.timers?.findLast(({ name }) => name === MIGRATION_TIMER)?.type === 'set'
       if (!isUnfinished || steps === this.#batches)
-        return { state, deleteSelf, formerRows, attached: rows.changes, timers, sends, isUnfinished }
-      const timer = { name: MIGRATION_TIMER, on: 'primary', due: this.#parts.wall(), missed: 0 } as const
+        return {
+          state,
+          deleteSelf,
+          formerRows,
+          attached: rows.changes,
+          timers,
+          sends,
+          isUnfinished
+        }
+      const timer = {
+        name: MIGRATION_TIMER,
+        on: 'primary',
+        due: this.#parts.wall(),
+        missed: 0
+      } as const
       const tick = { ...this.#code, event: 'timer', state, timer } as const
       const step = await this.#run(key, rows, `step ${steps}`, tick)
-      if (!step.ok) return { ...step.failure, message: `its migration stops: ${step.failure.message}` }
+      if (!step.ok)
+        return { ...step.failure, message: `its migration stops: ${step.failure.message}` }
       last = step
     }
   }
@@ -139,7 +160,13 @@ export class Upgrade {
     const invocation: Invocation = {
       ...(isPrivate && { isDeployed: true }),
       ...(this.#isOrdered ? { key: orderedKey(key), attachments, withholdLocal: true } : { key }),
-      ...{ event: 'upgrade', caller: { id: self }, time: wall(), seed: () => `${key}/${seed}`, ...given }
+      ...{
+        event: 'upgrade',
+        caller: { id: self },
+        time: wall(),
+        seed: () => `${key}/${seed}`,
+        ...given
+      }
     }
     const resolved = await this.#parts.sources.resolve(invocation)
     const outcome = 'ok' in resolved ? resolved : await evaluate(resolved)
@@ -165,9 +192,13 @@ export class Upgrade {
     const copy = new ChangedAttachments(NO_ATTACHMENTS)
     let after: string | undefined
     do {
-      const page = await unlessFails('NOT_FOUND', this.#parts.listRows?.(key, { after, limit: 1_000 }))
+      const page = await unlessFails(
+        'NOT_FOUND',
+        this.#parts.listRows?.(key, { after, limit: 1_000 })
+      )
       if (page === undefined || page.bytes > COPIED_ROWS.bytes) return undefined
-      for (const row of page.rows) copy.set(rowName(row.key), encodeValue(row.value, 'the row', ROW_BYTES))
+      for (const row of page.rows)
+        copy.set(rowName(row.key), encodeValue(row.value, 'the row', ROW_BYTES))
       after = page.next
     } while (after !== undefined)
     return copy

@@ -31,7 +31,9 @@ export class OldCreators {
     if (!this.#parts.open || !lacksCreator(record)) return record
     const noted = this.#catalog.update(name, async (now) => {
       if (!lacksCreator(now)) return now
-      const { versions } = await this.#parts.clients.ordered.inspect(sourceKeyOf(latestOf(now).hash))
+      const { versions } = await this.#parts.clients.ordered.inspect(
+        sourceKeyOf(latestOf(now).hash)
+      )
       const creator = versions[0]?.owner
       return creator === undefined ? now : { ...now, creator }
     })
@@ -55,10 +57,15 @@ export class OldCreators {
 }
 
 /** The stored record with the creator that a write notes, if it has none. */
-export function withClaimedCreator(stored: ClassRecord, offered: ClassRecord | undefined): ClassRecord {
+export function withClaimedCreator(
+  stored: ClassRecord,
+  offered: ClassRecord | undefined
+): ClassRecord {
   return lacksCreator(stored) ? { ...stored, ...defined({ creator: offered?.creator }) } : stored
 }
 
-function lacksCreator(record: ClassRecord | undefined): record is ClassRecord & { creator?: never } {
+function lacksCreator(
+  record: ClassRecord | undefined
+): record is ClassRecord & { creator?: never } {
   return takesCalls(record) && record.owner === undefined && record.creator === undefined
 }

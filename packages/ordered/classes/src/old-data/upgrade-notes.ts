@@ -32,7 +32,8 @@ export function hasNewWrite(
 ): boolean {
   const names = path.split('.')
   return later.writes.some((write) => {
-    if (write.digest !== UNSEEN && earlier.writes.some(({ digest }) => digest === write.digest)) return false
+    if (write.digest !== UNSEEN && earlier.writes.some(({ digest }) => digest === write.digest))
+      return false
     if (write.path.endsWith('*'))
       return write.path === '*' || (!isPrimitive && write.path === `${names[0]}.*`)
     const written = write.path.split('.')

@@ -94,7 +94,10 @@ export class Queries {
     object?: string
   ): ReturnType<Classes['callQuery']> {
     const asked = askedOf(className, name, args)
-    const caller = { ...this.#proven(asked, await this.#callerOf(options)), ...(object && { object }) }
+    const caller = {
+      ...this.#proven(asked, await this.#callerOf(options)),
+      ...(object && { object })
+    }
     const charge = this.#chargerOf(asked, caller, false)
     const { steady, wall, tally } = this.#parts
     const since = steady()
@@ -104,7 +107,10 @@ export class Queries {
       // A run's journal would keep a provisional result for good, so its step waits.
       return object !== undefined && found.provisional ? refused(question, found) : found
     }
-    const outcome = await this.#run({ ...asked, caller, hidden: [] }, { time: once(wall), charge, answer })
+    const outcome = await this.#run(
+      { ...asked, caller, hidden: [] },
+      { time: once(wall), charge, answer }
+    )
     const result = VALUE_ONLY in options ? await unlessMarkIsHidden(outcome, name) : outcome
     const functions = this.#catalog.records.get(className)?.queries
     if (functions !== undefined)
@@ -215,11 +221,13 @@ export class Queries {
         last = await this.#attempt(call, version, surroundings)
         const { result, refusal } = last
         if ('error' in result && PERMANENT_ERRORS.test(result.error.code)) break
-        if (refusal === undefined) return 'value' in result ? { ...result, isFleeting: true } : result
+        if (refusal === undefined)
+          return 'value' in result ? { ...result, isFleeting: true } : result
       }
       // The build may have ended between the attempts, or the node may have learnt of a later version.
       const now = (last.refusal ?? first.refusal) ? await this.#recordFor(call) : record
-      return (now === record ? first : await this.#attempt(call, latestOf(now), surroundings)).result
+      return (now === record ? first : await this.#attempt(call, latestOf(now), surroundings))
+        .result
     } catch (error) {
       if (!(error instanceof HalleyError)) throw error
       return { error }
@@ -269,7 +277,12 @@ export class Queries {
       host.onRead?.(seenRead(call, response))
       return { result }
     }
-    const asked = { className: key, name: method, payload, caller: { id: this.#parts.self, object } }
+    const asked = {
+      className: key,
+      name: method,
+      payload,
+      caller: { id: this.#parts.self, object }
+    }
     const found = await this.#run({ ...asked, hidden: [], isRead: true }, host)
     if ('value' in found) {
       const { value, isFleeting, provisional } = found
@@ -347,11 +360,16 @@ async function unlessMarkIsHidden(result: Result, name: string): Promise<Result>
   if (!('value' in result) || result.provisional === undefined) return result
   const unmarked = await result.provisional.unmarked()
   const isShown = unmarked === undefined || !areSameBytes(unmarked, result.value)
-  return isShown ? result : { error: incomplete(`the result of ${name}`, result.provisional.className) }
+  return isShown
+    ? result
+    : { error: incomplete(`the result of ${name}`, result.provisional.className) }
 }
 
 function decoded({ value, provisional }: Success, decode: ReturnType<typeof decoderOf>) {
-  return { value: decode(value, 'the result'), ...(provisional && { isProvisional: true as const }) }
+  return {
+    value: decode(value, 'the result'),
+    ...(provisional && { isProvisional: true as const })
+  }
 }
 
 function isSameResult(a: Success, b: Success): boolean {

@@ -149,7 +149,10 @@ export async function runFunction(
     while ('chain' in outcome)
       outcome = await run({
         chain: outcome.chain,
-        results: await Promise.all([...outcome.calls.map(onCall), ...(outcome.reads ?? []).map(onRead)]),
+        results: await Promise.all([
+          ...outcome.calls.map(onCall),
+          ...(outcome.reads ?? []).map(onRead)
+        ]),
         invocation
       })
     charge(priceOf(invocation, outcome, 0).micros / 1_000)
@@ -169,7 +172,9 @@ export async function runFunction(
     if (error.code === 'ACTIONS_EXCEEDED' && hasAsked && reads === 0) {
       const advice =
         'and each query is one. Ask for larger pages, or return "next" and let the client continue'
-      return { error: new HalleyError('ACTIONS_EXCEEDED', `${error.message}, ${advice}`, error.details) }
+      return {
+        error: new HalleyError('ACTIONS_EXCEEDED', `${error.message}, ${advice}`, error.details)
+      }
     }
     // A failed query that the function has not caught stays Halley's own error, so that clients retry it.
     const uncaught = failures.find((failure) => isSameError(failure, error))
@@ -178,7 +183,8 @@ export async function runFunction(
     const again = await replay()
     const isHidden =
       !again.ok &&
-      (isTemporary(again.failure.code) || JSON.stringify(again.failure) === JSON.stringify(outcome.failure))
+      (isTemporary(again.failure.code) ||
+        JSON.stringify(again.failure) === JSON.stringify(outcome.failure))
     return { error: isHidden ? incomplete(`the result of ${name}`, cause.className) : error }
   }
   if (hasSideEffects(outcome)) {
@@ -192,7 +198,10 @@ export async function runFunction(
   if (needed.length > 0) return { needs: needed }
   // The sandbox reports the clock only for a run that has waited.
   const isFleeting =
-    !hasAsked || outcome.hasReadClock === true || failures.length > 0 || inputs.some((one) => one.isFleeting)
+    !hasAsked ||
+    outcome.hasReadClock === true ||
+    failures.length > 0 ||
+    inputs.some((one) => one.isFleeting)
   const unmarked = async () => {
     const again = await replay()
     if (again.ok) return REPLY.encoded(again.reply ?? NULL)[0] ?? NULL
@@ -207,7 +216,9 @@ async function unmarkedInput(inputs: readonly Input[], id: CallResult['id']): Pr
   const input = inputs.find(({ result }) => result.id === id)
   if (input !== undefined && input.provisional === undefined) return input.result
   const value = await input?.provisional?.unmarked()
-  return value === undefined ? { id, ok: false, failure: ONLY_QUERIES } : { id, ok: true, answer: { value } }
+  return value === undefined
+    ? { id, ok: false, failure: ONLY_QUERIES }
+    : { id, ok: true, answer: { value } }
 }
 
 const REPLY = new FieldReader(['value', 'needs'])
@@ -226,7 +237,8 @@ function questionOf(
   version: VersionView
 ): Question | undefined {
   const { hash, indexes = {} } = version
-  if (type !== 'get' || (kind !== 'query' && kind !== 'count') || payload === undefined) return undefined
+  if (type !== 'get' || (kind !== 'query' && kind !== 'count') || payload === undefined)
+    return undefined
   const { index, range } = {
     ...(decodeBoxed(payload, 'the query') as { index?: unknown; range?: IndexQuery })
   }
@@ -265,7 +277,13 @@ export async function ask(indexes: Indexes, question: Question): Promise<Answer>
     if (!effort.isCorrected) return { value, ms }
     const { isProvisional, ...rest } = shown
     const provisional = isProvisional && { className, unmarked: async () => encoded(rest) }
-    return { value, ms, isFleeting: true, provisional, omitsOutdated: effort.omitsOutdated === true }
+    return {
+      value,
+      ms,
+      isFleeting: true,
+      provisional,
+      omitsOutdated: effort.omitsOutdated === true
+    }
   } catch (error) {
     if (!(error instanceof CodedError)) throw error
     const own = error instanceof HalleyError ? error : new HalleyError(error.code, error.message)

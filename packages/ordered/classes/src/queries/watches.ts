@@ -124,7 +124,12 @@ export class Watches {
       void this.#runRounds()
     }
     const watch: Watch = this.#watches.getOrInsertComputed(id, () => ({
-      ...{ id, call: { ...watcher.call, caller, hidden }, watchers: new Set(), newcomers: new Set() },
+      ...{
+        id,
+        call: { ...watcher.call, caller, hidden },
+        watchers: new Set(),
+        newcomers: new Set()
+      },
       ...{ result: undefined, asked: [], runAt: 0, isRunning: false },
       followed: new FollowedReads(this.#init.reads, rerun)
     }))
@@ -160,7 +165,9 @@ export class Watches {
   }
 
   #isStale({ asked }: Watch): boolean {
-    return asked.some(({ question, changes }) => this.#indexes.get(indexOf(question))?.changes !== changes)
+    return asked.some(
+      ({ question, changes }) => this.#indexes.get(indexOf(question))?.changes !== changes
+    )
   }
 
   /** Renews the watches with up to PARALLEL_RUNS workers, which share one iterator. So a slow watch delays neither the next round nor, usually, the others. */

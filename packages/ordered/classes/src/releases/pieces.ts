@@ -24,10 +24,16 @@ export async function storePiece({ clients }: ClassParts, piece: Uint8Array): Pr
 export async function readPiece({ clients }: ClassParts, name: string): Promise<Uint8Array> {
   const { value } = await clients.ordered.get(PREFIX + name)
   if (value instanceof Uint8Array && sha256(value) === name) return value
-  throw new HalleyError('RELEASE_UNKNOWN', `the cluster lacks the piece ${name} of a page; deploy it again`)
+  throw new HalleyError(
+    'RELEASE_UNKNOWN',
+    `the cluster lacks the piece ${name} of a page; deploy it again`
+  )
 }
 
-export async function absentPieces({ clients }: ClassParts, names: Iterable<string>): Promise<string[]> {
+export async function absentPieces(
+  { clients }: ClassParts,
+  names: Iterable<string>
+): Promise<string[]> {
   const absent: string[] = []
   await eachOf(names, { atOnce: WIDTH, onFailure: 'abandon' }, async (name) => {
     const { versions } = await clients.ordered.inspect(PREFIX + name)
@@ -37,7 +43,10 @@ export async function absentPieces({ clients }: ClassParts, names: Iterable<stri
 }
 
 /** Deletes the old pieces that are not in `used`. A concurrent deploy uploads such a piece again, which makes the conditional deletion fail. */
-export async function sweepPieces({ scanOrdered, clients, wall }: ClassParts, used: ReadonlySet<string>) {
+export async function sweepPieces(
+  { scanOrdered, clients, wall }: ClassParts,
+  used: ReadonlySet<string>
+) {
   for await (const { objects } of scan(scanOrdered, FOLDER)) {
     const unused = objects.filter(({ key }) => !used.has(key.slice(PREFIX.length)))
     await eachOf(unused, { atOnce: WIDTH, onFailure: 'continue' }, async ({ key }) => {

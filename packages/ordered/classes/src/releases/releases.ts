@@ -64,7 +64,10 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
   const list = async () => ((await parts.hasGroups()) ? (await read()).releases.map(shown) : [])
 
   /** @throws HalleyError NOT_OWNER */
-  async function checkMayChange(releases: readonly Release[], ownership?: Ownership): Promise<void> {
+  async function checkMayChange(
+    releases: readonly Release[],
+    ownership?: Ownership
+  ): Promise<void> {
     if (releases.length === 0) return
     const stored = parts.open && (await ordered.inspect(RELEASES_KEY)).versions[0]
     checkCreator(parts, WHAT, creatorOfReleases(releases, stored), ownership)
@@ -81,7 +84,11 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
       if (after === undefined) return { before, after: before }
       await checkMayChange(before, ownership)
       const proof = ownedRelease(before) && proofOf(parts, ownership)
-      const write = ordered.put(RELEASES_KEY, { value: after as unknown as Value, ...unchanged }, proof)
+      const write = ordered.put(
+        RELEASES_KEY,
+        { value: after as unknown as Value, ...unchanged },
+        proof
+      )
       if (await unlessUnmet(write)) return { before, after }
     }
   }
@@ -116,7 +123,12 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
   //   2. If the current release has this code and page already, nothing is added.
   //   3. Otherwise the earlier releases are corrected for a later rollback, and the new one is appended.
   async function add(options: ReleaseOptions): Promise<Release> {
-    refuseUnknown('releases.add', options, { ...OWNERSHIP, classes: true, page: true, returnTo: true })
+    refuseUnknown('releases.add', options, {
+      ...OWNERSHIP,
+      classes: true,
+      page: true,
+      returnTo: true
+    })
     const { classes: names = [], page: given, returnTo, ...ownership } = options
     const deployed = (await classes.list()).filter(({ state }) => state !== 'removing')
     const unknown = names.find((name) => !deployed.some((view) => view.name === name))
@@ -132,7 +144,8 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
       const contents = JSON.stringify([code, page?.hash])
       if (current && JSON.stringify([current.classes, current.page?.hash]) === contents)
         return releases === found ? undefined : releases
-      const { owner } = releases.length === 0 ? newOwner(parts, ownership) : { ...ownedRelease(releases) }
+      const { owner } =
+        releases.length === 0 ? newOwner(parts, ownership) : { ...ownedRelease(releases) }
       const number = (releases.at(-1)?.number ?? 0) + 1
       const earlier = beforeDeploy(withoutWidened(releases, code), deployed, code, previousOf)
       const followed = earlier.findLast(isInForce)
@@ -176,7 +189,8 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
         'RELEASE_UNKNOWN',
         'there is no earlier release to return to; "halley class rollback" takes back the deploy of one class'
       )
-    const changed = later.length > 0 ? later : (current.changed ?? differing(current.classes, release))
+    const changed =
+      later.length > 0 ? later : (current.changed ?? differing(current.classes, release))
     const steps = release.classes.flatMap((code) => {
       const { name, hash, percent } = code
       if (!changed.includes(name)) return []
@@ -186,8 +200,10 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
         versions.findLast((one) => one.hash === wanted)
       )
       // No deploy has corrected the current release, so its canary may have been paused or rolled back since.
-      const hasCanary = canary && percent && (release !== current || previousOf(name)?.share === canary.hash)
-      if (view && (hasCanary ? isSameCode(code, codeOf(view)) : stable === versions.at(-1))) return []
+      const hasCanary =
+        canary && percent && (release !== current || previousOf(name)?.share === canary.hash)
+      if (view && (hasCanary ? isSameCode(code, codeOf(view)) : stable === versions.at(-1)))
+        return []
       checkCreator(parts, `the class ${name}`, view && catalog.records.get(name), ownership)
       if (stable === undefined || state === 'removing') {
         const message = `the cluster no longer has the code that ${name} had in release ${release.number}, so nothing was changed; deploy that code again`
@@ -220,7 +236,10 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
     async upload(piece) {
       const [used, allowed] = [piece.length, PAGE_LIMITS.pieceBytes]
       if (used <= allowed) return storePiece(parts, piece)
-      throw new HalleyError('VALUE_TOO_LARGE', `a piece has at most ${allowed} bytes`, { used, allowed })
+      throw new HalleyError('VALUE_TOO_LARGE', `a piece has at most ${allowed} bytes`, {
+        used,
+        allowed
+      })
     },
     async read(file) {
       const all: Uint8Array[] = []
@@ -239,7 +258,9 @@ function appended(releases: readonly Release[], release: Stored): Release[] {
   // A release that was rolled back is the first to go, so that a series of failed attempts keeps the last good release.
   const surplus =
     releases.length < KEPT ? undefined : (releases.find((one) => !isInForce(one)) ?? releases[0])
-  const staying = releases.filter((one) => one !== surplus).map(({ retiredPages: _, ...one }) => one)
+  const staying = releases
+    .filter((one) => one !== surplus)
+    .map(({ retiredPages: _, ...one }) => one)
   // `retiredPages` is normally on the latest release, but a stored list may have it on an earlier one.
   const retired = releases.flatMap((one) => one.retiredPages ?? [])
   const leaving = surplus?.page?.hash
@@ -257,13 +278,16 @@ function appended(releases: readonly Release[], release: Stored): Release[] {
 function withoutWidened(releases: readonly Release[], next: readonly Code[]): Release[] {
   const past = (releases.findLast(isInForce)?.classes ?? []).filter((code) =>
     next.some(
-      (one) => one.name === code.name && (one.share ?? one.hash) === code.share && hasGrown(code, one)
+      (one) =>
+        one.name === code.name && (one.share ?? one.hash) === code.share && hasGrown(code, one)
     )
   )
   const isPast = (code: Code): boolean => past.some((one) => isSameCode(one, code))
   const kept: Release[] = []
   for (const release of releases) {
-    const classes = release.classes.map((one) => (isPast(one) ? { name: one.name, hash: one.hash } : one))
+    const classes = release.classes.map((one) =>
+      isPast(one) ? { name: one.name, hash: one.hash } : one
+    )
     const previous = kept.findLast(isInForce)
     const isEmptied =
       previous !== undefined &&
@@ -277,7 +301,10 @@ function withoutWidened(releases: readonly Release[], next: readonly Code[]): Re
   return kept
 }
 
-function hasGrown({ percent: before = 100 }: Code, { percent = 100 }: Pick<Code, 'percent'>): boolean {
+function hasGrown(
+  { percent: before = 100 }: Code,
+  { percent = 100 }: Pick<Code, 'percent'>
+): boolean {
   return percent > before
 }
 
@@ -303,9 +330,15 @@ function beforeDeploy(
     if (previous !== undefined) return [{ name: code.name, ...previous }]
     // A stored record may lack `previous`. Then the last version counts that reached all instances.
     const former = view.versions.slice(0, -1).findLast(({ percent }) => percent === undefined)
-    return former === undefined ? (recorded ? [recorded] : []) : [{ name: code.name, hash: former.hash }]
+    return former === undefined
+      ? recorded
+        ? [recorded]
+        : []
+      : [{ name: code.name, hash: former.hash }]
   }
-  return releases.map((one) => (one === current ? { ...one, classes: next.flatMap(formerCodeOf) } : one))
+  return releases.map((one) =>
+    one === current ? { ...one, classes: next.flatMap(formerCodeOf) } : one
+  )
 }
 
 /** The classes of a release that have got new code or a wider canary without a further release, as through the library. */
@@ -314,7 +347,9 @@ function deployedSince({ classes, at }: Release, deployed: readonly ClassView[])
     const view = deployed.find(({ name }) => name === code.name)
     const latest = view?.versions.at(-1)?.hash
     if (view === undefined || latest === code.hash) return []
-    return (latest === code.share ? hasGrown(code, view) : isDeployedSince(view, at)) ? code.name : []
+    return (latest === code.share ? hasGrown(code, view) : isDeployedSince(view, at))
+      ? code.name
+      : []
   })
 }
 
@@ -325,7 +360,9 @@ function isDeployedSince({ versions }: ClassView, at: number): boolean {
 
 /** The names of the classes whose code is not as in that release. */
 function differing(classes: readonly Code[], release: Release | undefined): string[] {
-  return classes.flatMap((code) => (release?.classes.some((one) => isSameCode(one, code)) ? [] : code.name))
+  return classes.flatMap((code) =>
+    release?.classes.some((one) => isSameCode(one, code)) ? [] : code.name
+  )
 }
 
 function isSameCode(one: Code, other: Code): boolean {

@@ -91,7 +91,8 @@ export class Access {
         const mayRetry = !hasReadChanged && retryOf(error) !== 'no'
         const hasRead = isFollowed || this.reads.length > 0
         // The check is sent as an emit, a call that may not write. A successful join writes, so this error means success, unless it names a `method`.
-        if (error.code === 'METHOD_WRITES' && error.details.method === undefined) admitted = this.reads
+        if (error.code === 'METHOD_WRITES' && error.details.method === undefined)
+          admitted = this.reads
         else if (mayRetry && (!hasRead || steady() - dueAt < OUTAGE_MS)) continue
         else if (hasRead) {
           this.#leaveAfter(error)
@@ -113,7 +114,11 @@ export class Access {
     const look = () => (this.#isOver || this.target?.version !== version) && resolve(false)
     const unfollow = catalog.follow(look)
     const follow = async (read: SeenRead): Promise<void> => {
-      for (let lostAt: number | undefined; !done.signal.aborted && !this.#isOver; await sleep(PAUSE_MS)) {
+      for (
+        let lostAt: number | undefined;
+        !done.signal.aborted && !this.#isOver;
+        await sleep(PAUSE_MS)
+      ) {
         if (lostAt === undefined && (await reads.untilChanged(read, this.#reader, done.signal)))
           return resolve(true)
         if (done.signal.aborted || this.#isOver) return

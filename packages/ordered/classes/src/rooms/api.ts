@@ -7,7 +7,10 @@ export type NodeRoomOptions<T> = RoomOptions<T> &
   Pick<CallOptions, 'address' | 'user' | 'jwt' | 'actAs' | 'isVisitor'>
 
 export interface JoinOptions
-  extends Pick<CallOptions, 'address' | 'user' | 'jwt' | 'actAs' | 'proof' | 'isVisitor' | 'requestId'> {
+  extends Pick<
+    CallOptions,
+    'address' | 'user' | 'jwt' | 'actAs' | 'proof' | 'isVisitor' | 'requestId'
+  > {
   /** For `onJoin`. A `proof` signs the call of the method `#onJoin` with these arguments. Default: none. */
   readonly args?: readonly (Value | undefined)[]
   /** Default: null. */
@@ -17,7 +20,9 @@ export interface JoinOptions
   /** Instead of joining, waits for a change of what `onJoin` read when it refused the connection `replaces`, and then ends as `lost`. Default: false. */
   readonly waits?: boolean | undefined
   /** Runs each emit of the connection, and may drop it by not calling `send`. Default: it is sent. */
-  readonly meter?: ((method: string, send: () => Promise<CallResult>) => Promise<unknown>) | undefined
+  readonly meter?:
+    | ((method: string, send: () => Promise<CallResult>) => Promise<unknown>)
+    | undefined
 }
 
 /**
@@ -37,7 +42,11 @@ export interface RoomConnection {
    * Calls a method as this connection. Without a user in `options`, the caller is the one that has joined.
    * @throws HalleyError NOT_JOINED, and those of `classes.call`
    */
-  call(method: string, args?: readonly (Value | undefined)[], options?: CallOptions): Promise<CallResult>
+  call(
+    method: string,
+    args?: readonly (Value | undefined)[],
+    options?: CallOptions
+  ): Promise<CallResult>
   /**
    * The same without an answer or a retry. Returns false if the call was dropped, because the connection emits too fast or has not joined.
    * @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE

@@ -118,10 +118,12 @@ export class Connection implements RoomConnection {
     options: CallOptions = {}
   ): Promise<CallResult> {
     const { parts, name, instance, options: joined } = this.#init
-    if (this.state === 'joining') throw new HalleyError('NOT_JOINED', 'this connection has not joined yet')
+    if (this.state === 'joining')
+      throw new HalleyError('NOT_JOINED', 'this connection has not joined yet')
     const { address, isVisitor, actAs } = joined
     const user = this.#jwt === undefined ? actAs && { actAs } : { jwt: this.#jwt.text }
-    const hasUser = Boolean(options.user) || (options.jwt ?? options.proof ?? options.actAs) !== undefined
+    const hasUser =
+      Boolean(options.user) || (options.jwt ?? options.proof ?? options.actAs) !== undefined
     const all = {
       ...(address && { address }),
       ...(isVisitor && { isVisitor }),
@@ -129,7 +131,9 @@ export class Connection implements RoomConnection {
       ...options
     }
     // A call after the end still goes to the instance, because it may be the retry of one that has run.
-    return parts.call(name, instance, method, args, all, { connection: { id: this.id, event: 'call' } })
+    return parts.call(name, instance, method, args, all, {
+      connection: { id: this.id, event: 'call' }
+    })
   }
 
   emit(method: string, args: readonly (Value | undefined)[] = []): boolean {
@@ -137,7 +141,10 @@ export class Connection implements RoomConnection {
     if (this.state !== 'joined') return false
     const bytes = sizeOfCall(method, args)
     this.#emits ??= new TokenBucket(EMITS, steady())
-    if (this.#queued.length >= EMITS.size || !this.#emits.take(steady(), Math.ceil(bytes / EMIT_BYTES))) {
+    if (
+      this.#queued.length >= EMITS.size ||
+      !this.#emits.take(steady(), Math.ceil(bytes / EMIT_BYTES))
+    ) {
       count('roomEmitsDropped')
       return false
     }
@@ -157,7 +164,9 @@ export class Connection implements RoomConnection {
     const caller = options.address === undefined ? {} : { address: options.address }
     this.#emitsInFlight++
     const send = () =>
-      parts.call(name, instance, method, args, caller, { connection: { id: this.id, event: 'emit' } })
+      parts.call(name, instance, method, args, caller, {
+        connection: { id: this.id, event: 'emit' }
+      })
     // Failures are ignored: the instance's log has those of the method, and nobody waits for an emit.
     ;(options.meter?.(method, send) ?? send()).then(ended, ended)
   }
@@ -177,7 +186,10 @@ export class Connection implements RoomConnection {
   async renew(jwt: string): Promise<void> {
     const verified = await this.#init.parts.signIn?.verify(jwt)
     if (verified === undefined || verified.login.user !== (await this.#user))
-      throw new HalleyError('JWT_INVALID', 'this JWT names another user than the one who has joined')
+      throw new HalleyError(
+        'JWT_INVALID',
+        'this JWT names another user than the one who has joined'
+      )
     // `onJoin` has admitted the former claims, so other ones need another join.
     if (lastingClaimsOf(jwt) !== lastingClaimsOf(this.#jwt?.text)) this.leave('expired')
     else if (this.state !== 'ended') this.#follow(jwt)
@@ -226,7 +238,8 @@ export class Connection implements RoomConnection {
     this.#jwt = { text, following }
     this.#init.parts.signIn?.follow(text, following.signal).catch((error: RoomError) => {
       // A join fails by itself with a JWT that is invalid from the start.
-      if (following.signal.aborted || (this.state === 'joining' && error.code !== 'JWT_EXPIRED')) return
+      if (following.signal.aborted || (this.state === 'joining' && error.code !== 'JWT_EXPIRED'))
+        return
       this.#error = error
       this.leave('expired')
     })

@@ -28,7 +28,13 @@ export function roomOf<T>(
     ...(during && { during }),
     check: (value) => void encodePresence(value as Value),
     join: (value, hear, _dropCalls, waits) => {
-      const options = { ...caller, args: args as Value[], presence: value as Value, replaces: latest, waits }
+      const options = {
+        ...caller,
+        args: args as Value[],
+        presence: value as Value,
+        replaces: latest,
+        waits
+      }
       const connection = join(name, id, options, hear)
       latest = connection.id
       const call: Classes['call'] = (_name, _id, ...rest) => connection.call(...rest)
@@ -36,7 +42,8 @@ export function roomOf<T>(
       const object = objectOf({ call } as Classes, name, id)
       return {
         setPresence: (next) => connection.setPresence(next as Value),
-        call: (method, given) => (object[method] as (...all: unknown[]) => Promise<unknown>)(...given),
+        call: (method, given) =>
+          (object[method] as (...all: unknown[]) => Promise<unknown>)(...given),
         emit: (method, given) => void connection.emit(method, given as Value[]),
         leave: () => connection.leave()
       }
@@ -45,7 +52,9 @@ export function roomOf<T>(
       // The program has no other JWT to join with.
       if (reason === 'expired' && error !== undefined) return false
       await sleep(
-        reason === 'refused' ? recoveryPauseMs(error ?? {}, failures) : backoffMs(failures, 100, 2_000)
+        reason === 'refused'
+          ? recoveryPauseMs(error ?? {}, failures)
+          : backoffMs(failures, 100, 2_000)
       )
       return !stopping.aborted
     }

@@ -33,9 +33,16 @@ export class Peers {
   }
 
   /** Returns what the connections have to hear, if anything. @param isShown whether a connection has been shown the peers so far */
-  take({ isFirst, changes }: Omit<RoomPeers, 'key'>, now: Millis, isShown: boolean): Update | undefined {
+  take(
+    { isFirst, changes }: Omit<RoomPeers, 'key'>,
+    now: Millis,
+    isShown: boolean
+  ): Update | undefined {
     if (isFirst)
-      this.#unconfirmed = { ids: new Set(this.#peers.keys()), until: isShown ? now + GRACE_MS : now }
+      this.#unconfirmed = {
+        ids: new Set(this.#peers.keys()),
+        until: isShown ? now + GRACE_MS : now
+      }
     const [changed, gone]: [Peer[], string[]] = [[], []]
     for (const { id, presence: bytes, identity } of changes) {
       const known = this.#peers.get(id)

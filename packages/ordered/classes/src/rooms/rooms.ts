@@ -5,7 +5,13 @@
 // client may come back with `waits`: that connection never joins, and ends as `lost` after such a change, so that the client tries again.
 import type { RoomHandle } from '@halley/aso/room'
 import { CONNECTION_ID_CHARACTERS, sessionOf } from '@halley/class-model'
-import { type CallOptions, type CallResult, checked, errorOf, HalleyError } from '@halley/local-client'
+import {
+  type CallOptions,
+  type CallResult,
+  checked,
+  errorOf,
+  HalleyError
+} from '@halley/local-client'
 import {
   defined,
   instanceKey,
@@ -34,7 +40,10 @@ import { Subscription, WRONG_ANSWER } from './subscription.ts'
 const CONNECTIONS = 50_000
 
 /** The visitors at one address: their connections at a node, and how fast they may join. */
-const VISITORS = { connections: 1_000, joins: { size: 1_000, gain: 50, everyMs: 1_000 } satisfies Rate }
+const VISITORS = {
+  connections: 1_000,
+  joins: { size: 1_000, gain: 50, everyMs: 1_000 } satisfies Rate
+}
 
 /** Joins and access checks that one node has in flight for a group. Others wait here, to leave room for the calls of those who have joined. */
 const JOINS_IN_FLIGHT = 64
@@ -67,7 +76,9 @@ export class NodeRooms implements RoomCommands {
       throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a join are an array')
     // Only checks the arguments, so that `join` itself throws if they are invalid.
     sizeOfCall(JOIN_METHOD, args)
-    const random = Buffer.from(parts.random((CONNECTION_ID_CHARACTERS * 6) / 8)).toString('base64url')
+    const random = Buffer.from(parts.random((CONNECTION_ID_CHARACTERS * 6) / 8)).toString(
+      'base64url'
+    )
     const session = sessionOf(replaces)
     const id = session + random.slice(session.length)
     const connection = new Connection({ parts, id, name, instance, options, listener })
@@ -92,11 +103,14 @@ export class NodeRooms implements RoomCommands {
         return connection.end('lost')
       }
       const { key, group } = await this.#locate(name, instance)
-      const inTurn = (task: () => Promise<unknown>) => takeTurn(this.#groupOf(group), sourceOf(address), task)
+      const inTurn = (task: () => Promise<unknown>) =>
+        takeTurn(this.#groupOf(group), sourceOf(address), task)
       version = access.target?.version
       try {
         await inTurn(() =>
-          this.#join(connection, key, group, () => send('join', caller).finally(() => access.afterJoin()))
+          this.#join(connection, key, group, () =>
+            send('join', caller).finally(() => access.afterJoin())
+          )
         )
       } catch (error) {
         // The stream may have named the join although its response was lost.
@@ -113,18 +127,25 @@ export class NodeRooms implements RoomCommands {
       // With `details.reads`, the client waits for a change. After a failed check it does so even if the new code refuses before its first read.
       const isFollowed = !waits && (reads > 0 || this.#refusals.get(session) !== undefined)
       if (isFollowed) remember()
-      connection.end(isTransient ? 'lost' : 'refused', joinError(error, name, isFollowed ? { reads } : {}))
+      connection.end(
+        isTransient ? 'lost' : 'refused',
+        joinError(error, name, isFollowed ? { reads } : {})
+      )
     })
     return connection
   }
 
-  readonly connections: RoomCommands['connections'] = async (name, id): Promise<ConnectionsPage> => {
+  readonly connections: RoomCommands['connections'] = async (
+    name,
+    id
+  ): Promise<ConnectionsPage> => {
     const { key, group } = await this.#locate(name, id)
     const result = await this.#parts.ask(group, { kind: 'connections', key })
     if ('code' in result) throw errorOf(result)
     if (result.kind !== 'connections') throw errorOf(WRONG_ANSWER)
-    const connections = result.connections.map(({ id, gateway, joinedAt, user, address, info, presence }) =>
-      withValues({ id, gateway, joinedAt, ...defined({ user, address }) }, { info, presence })
+    const connections = result.connections.map(
+      ({ id, gateway, joinedAt, user, address, info, presence }) =>
+        withValues({ id, gateway, joinedAt, ...defined({ user, address }) }, { info, presence })
     )
     return { count: result.size, connections }
   }

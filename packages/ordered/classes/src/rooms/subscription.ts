@@ -93,7 +93,8 @@ export class Subscription implements Upstream {
   }
 
   announce(connection: Connection): void {
-    if (connection.reason !== undefined) return this.#leave(connection.key, connection.id, connection.reason)
+    if (connection.reason !== undefined)
+      return this.#leave(connection.key, connection.id, connection.reason)
     this.#changed.add(connection)
     if (!this.#isAnnouncing) void this.#announce()
   }
@@ -178,7 +179,8 @@ export class Subscription implements Upstream {
   #endUnnamed(): void {
     for (const { connections, named } of this.#rooms.values())
       for (const connection of connections.values())
-        if (!named.has(connection.id) && !this.#joining.has(connection)) connection.end('lost', errorOf(LOST))
+        if (!named.has(connection.id) && !this.#joining.has(connection))
+          connection.end('lost', errorOf(LOST))
   }
 
   /** Looks at all rooms, so a busy gateway does it only now and then. */
@@ -225,7 +227,12 @@ export class Subscription implements Upstream {
       const values = connections.map(({ key, id, presence }) => ({ key, id, presence }))
       const pause = sleep(ANNOUNCE_MS)
       if (values.length + leaves.length > 0) {
-        const announcement = { stream: this.#cursor.stream, number: ++this.#announced, values, leaves }
+        const announcement = {
+          stream: this.#cursor.stream,
+          number: ++this.#announced,
+          values,
+          leaves
+        }
         for (const { id } of leaves) this.#leaves.delete(id)
         const result = await this.#ask({ kind: 'announce', gateway: self, ...announcement })
         if ('code' in result) {
@@ -257,7 +264,10 @@ export class Subscription implements Upstream {
   }
 }
 
-function deliver({ connections }: Room, { name, value, to, except }: RoomEntry & { type: 'event' }): void {
+function deliver(
+  { connections }: Room,
+  { name, value, to, except }: RoomEntry & { type: 'event' }
+): void {
   const updates = new Map<ResultDecoder, RoomUpdate>()
   const excluded = except && new Set(except)
   for (const id of to === undefined ? connections.keys() : new Set(to)) {
@@ -265,7 +275,11 @@ function deliver({ connections }: Room, { name, value, to, except }: RoomEntry &
     if (connection === undefined || excluded?.has(id)) continue
     const { decode } = connection
     if (!updates.has(decode))
-      updates.set(decode, { type: 'event', name, value: readValue(value, ROOM_LIMITS.eventBytes, decode) })
+      updates.set(decode, {
+        type: 'event',
+        name,
+        value: readValue(value, ROOM_LIMITS.eventBytes, decode)
+      })
     connection.hear(updates.get(decode) as RoomUpdate)
   }
 }
@@ -273,10 +287,15 @@ function deliver({ connections }: Room, { name, value, to, except }: RoomEntry &
 function endError({ reason, message }: RoomEntry & { type: 'left' }): HalleyError {
   if (reason === 'disconnected')
     return new HalleyError('DISCONNECTED', message ?? 'the room has ended this connection')
-  return reason === 'deleted' ? new HalleyError('DISCONNECTED', 'the instance was deleted') : errorOf(LOST)
+  return reason === 'deleted'
+    ? new HalleyError('DISCONNECTED', 'the instance was deleted')
+    : errorOf(LOST)
 }
 
-const LOST: Failure = { code: 'NOT_JOINED', message: 'the room has lost this connection; join again' }
+const LOST: Failure = {
+  code: 'NOT_JOINED',
+  message: 'the room has lost this connection; join again'
+}
 
 export const WRONG_ANSWER: Failure = {
   code: 'TIMEOUT',

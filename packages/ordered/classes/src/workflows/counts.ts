@@ -28,7 +28,8 @@ export function countRunEvent(
   counters.add('runSteps', Math.max(0, (to.steps ?? 0) - (from.steps ?? 0)))
   const isNew = from.startedAt !== to.startedAt
   if (isNew) counters.add('runsStarted')
-  const hasEnded = to.endedAt !== undefined && (to.endedAt !== from.endedAt || to.state !== from.state)
+  const hasEnded =
+    to.endedAt !== undefined && (to.endedAt !== from.endedAt || to.state !== from.state)
   // A resumed run may fail again within the same event.
   const isDismissed = from.state === 'failed' && to.state === 'cancelled'
   if (from.endedAt !== undefined && to.endedAt !== from.endedAt && !isDismissed && !isNew)

@@ -17,7 +17,10 @@ const TOO_NEW: Failure = {
   message: 'this node lacks the rules of the run, which pauses until the node is upgraded'
 }
 
-export function evaluateRun(asked: Invocation, evaluate: (invocation: Invocation) => Evaluated): Evaluated {
+export function evaluateRun(
+  asked: Invocation,
+  evaluate: (invocation: Invocation) => Evaluated
+): Evaluated {
   const rules = rulesFor(asked)
   if (rules > LATEST_RULES) return [{ ok: false, failure: TOO_NEW, usage: NO_USAGE }]
   const caller = asked.isVisitor ? { ...asked.caller, isVisitor: true } : asked.caller

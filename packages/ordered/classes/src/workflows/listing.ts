@@ -1,6 +1,12 @@
 // Lists the runs of a workflow by their state. Each workflow has an index for that (sandbox/src/guest/workflows/main.js), so a page costs the same
 // among ten runs and among a million.
-import { RUN_FILTERS, RUN_STATES, type RunFilter, type RunState, type RunStatus } from '@halley/aso/run'
+import {
+  RUN_FILTERS,
+  RUN_STATES,
+  type RunFilter,
+  type RunState,
+  type RunStatus
+} from '@halley/aso/run'
 import type { IndexItem } from '@halley/class-model'
 import { HalleyError, invalidRequest } from '@halley/local-client'
 import type { IndexReader } from '../classes/index-reader.ts'

@@ -159,7 +159,11 @@ export class Journal {
     const queue = this.#queue
     let count = 0
     this.#takenBytes = 0
-    for (let bytes = 0; count < queue.length && count < BATCH_CHANGES && bytes < BATCH_BYTES; count++) {
+    for (
+      let bytes = 0;
+      count < queue.length && count < BATCH_CHANGES && bytes < BATCH_BYTES;
+      count++
+    ) {
       const change = queue[count] as Change
       bytes += changeBytes(change)
       this.#takenBytes += change[1]?.length ?? 0

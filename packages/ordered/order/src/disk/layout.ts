@@ -15,7 +15,16 @@ import { Reader, WireError, Writer } from '@halley/model'
 import { LOG_ENTRY } from '../raft/entries.ts'
 import { MEMBER_ID } from '../raft/members.ts'
 import { CHECKPOINT, POSITION } from '../raft/messages.ts'
-import { type Codec, ID, NODE, optional, orUndefined, struct, type TypeOf, whole } from '../wire/codec.ts'
+import {
+  type Codec,
+  ID,
+  NODE,
+  optional,
+  orUndefined,
+  struct,
+  type TypeOf,
+  whole
+} from '../wire/codec.ts'
 
 export const GROUP_SET_KEY = 'F'
 export const SPARE_GROUP_SET_KEY = 'E'
@@ -23,8 +32,17 @@ export const PLEDGE_KEY = 'P'
 
 export function groupKeys(group: number) {
   const all =
-    group < 256 ? `G${String.fromCharCode(group)}` : `H${String.fromCharCode(group >> 8, group & 255)}`
-  return { all, member: `${all}s`, vote: `${all}v`, checkpoint: `${all}c`, log: `${all}l`, state: `${all}d` }
+    group < 256
+      ? `G${String.fromCharCode(group)}`
+      : `H${String.fromCharCode(group >> 8, group & 255)}`
+  return {
+    all,
+    member: `${all}s`,
+    vote: `${all}v`,
+    checkpoint: `${all}c`,
+    log: `${all}l`,
+    state: `${all}d`
+  }
 }
 
 export type GroupKeys = ReturnType<typeof groupKeys>
@@ -90,7 +108,11 @@ export function stored<Declared extends Codec<unknown>>(
       from.end()
       return value
     } catch (error) {
-      throw new Damaged(`a stored value is damaged: ${(error as Error).message}`, isLocalDamage(bytes), error)
+      throw new Damaged(
+        `a stored value is damaged: ${(error as Error).message}`,
+        isLocalDamage(bytes),
+        error
+      )
     }
   }
   return {
@@ -124,7 +146,9 @@ export type GroupSet = TypeOf<typeof GROUP_SET>
  * The record of the group set on a disk, or its spare copy if it is damaged. A spare alone counts for
  * nothing: its groups may be gone.
  */
-export function storedGroupSet(disk: { read(key: string): Uint8Array | undefined }): Uint8Array | undefined {
+export function storedGroupSet(disk: {
+  read(key: string): Uint8Array | undefined
+}): Uint8Array | undefined {
   const record = disk.read(GROUP_SET_KEY)
   return isLocalDamage(record) ? (disk.read(SPARE_GROUP_SET_KEY) ?? record) : record
 }

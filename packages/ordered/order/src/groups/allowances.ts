@@ -27,7 +27,9 @@ export class PeerAllowances {
   }
 
   told(by: NodeId, allowances: Allowances): void {
-    const others = allowances.filter(([code, allowance]) => (this.#own.get(code) ?? allowance) !== allowance)
+    const others = allowances.filter(
+      ([code, allowance]) => (this.#own.get(code) ?? allowance) !== allowance
+    )
     if (others.length > 0) this.#peers.set(by, new Map(others))
     else this.#peers.take(by)
   }

@@ -31,7 +31,11 @@ const PLAIN: Site = { weight: 1 }
  * The members of each group, its leader first. They lie in the same zones as the first `n` nodes of its list.
  * @param lists the preference list of each group
  */
-export function assign(lists: Lists, n: number, sites: ReadonlyMap<NodeId, Site> = new Map()): NodeId[][] {
+export function assign(
+  lists: Lists,
+  n: number,
+  sites: ReadonlyMap<NodeId, Site> = new Map()
+): NodeId[][] {
   const siteOf = (node: NodeId): Site => sites.get(node) ?? PLAIN
   const groups = lists.map((list) => ({
     list,
@@ -49,7 +53,8 @@ export function assign(lists: Lists, n: number, sites: ReadonlyMap<NodeId, Site>
     type Load = NonNullable<ReturnType<typeof loads.get>>
     type Group = (typeof groups)[number]
     const loadOf = (node: NodeId): Load => loads.get(node) as Load
-    const isOpen = ({ members, openZones }: Group): boolean => members.length < size && openZones.length > 0
+    const isOpen = ({ members, openZones }: Group): boolean =>
+      members.length < size && openZones.length > 0
     const fits = ({ members, openZones }: Group, { id, zone }: Load): boolean =>
       openZones.includes(zone) && !members.includes(id)
     const add = ({ members, openZones }: Group, load: Load): void => {
@@ -59,10 +64,15 @@ export function assign(lists: Lists, n: number, sites: ReadonlyMap<NodeId, Site>
     }
     for (const { members } of groups) for (const node of members) loadOf(node).count++
     let open = groups.filter(isOpen)
-    for (let rank = 0; open.some(({ list }) => rank < list.length); rank++, open = open.filter(isOpen))
+    for (
+      let rank = 0;
+      open.some(({ list }) => rank < list.length);
+      rank++, open = open.filter(isOpen)
+    )
       for (const group of open) {
         const load = loads.get(group.list[rank] as NodeId)
-        if (load !== undefined && load.count < SLACK * load.share && fits(group, load)) add(group, load)
+        if (load !== undefined && load.count < SLACK * load.share && fits(group, load))
+          add(group, load)
       }
     // All nodes of these lists are full, as in a thinly populated part of the overlay.
     for (const group of open)
@@ -73,12 +83,14 @@ export function assign(lists: Lists, n: number, sites: ReadonlyMap<NodeId, Site>
             .filter((load) => fits(group, load))
             .reduce((a, b) => ((b.count + 1) / b.share < (a.count + 1) / a.share ? b : a))
         const best = leastLoaded(group.list)
-        const isOverloaded = size === 1 && mayHaveOutsider(n) && best.count >= MOST_LEADS * best.share
+        const isOverloaded =
+          size === 1 && mayHaveOutsider(n) && best.count >= MOST_LEADS * best.share
         add(group, isOverloaded ? leastLoaded(nodes) : best)
       }
   }
 
-  const weightOf = (some: readonly NodeId[]): number => some.reduce((sum, id) => sum + siteOf(id).weight, 0)
+  const weightOf = (some: readonly NodeId[]): number =>
+    some.reduce((sum, id) => sum + siteOf(id).weight, 0)
   // For each zone, one item for each member that the groups need there.
   const places = Map.groupBy(
     groups.flatMap(({ openZones }) => openZones),
@@ -165,5 +177,8 @@ export class Assignment {
 }
 
 function sameNodes(list: readonly NodeId[], other: readonly NodeId[] | undefined): boolean {
-  return list === other || (list.length === other?.length && list.every((node, at) => node === other[at]))
+  return (
+    list === other ||
+    (list.length === other?.length && list.every((node, at) => node === other[at]))
+  )
 }

@@ -139,7 +139,14 @@ export class Creation {
     const { boot, now, prng } = this.#init
     const patientUntil = now() + 200 + prng.below(800)
     const number = boot + this.#rounds++
-    return { number, voters: new Set(), pledges: new Map(), patientUntil, hasRival: false, isListed: false }
+    return {
+      number,
+      voters: new Set(),
+      pledges: new Map(),
+      patientUntil,
+      hasRival: false,
+      isListed: false
+    }
   }
 
   #standBack(): void {
@@ -151,7 +158,8 @@ export class Creation {
     const { send } = this.#init
     if (round !== this.#round) return
     for (const node of nodes) round.voters.add(node)
-    for (const node of nodes) if (!round.pledges.has(node)) send(node, { type: 'claim', round: round.number })
+    for (const node of nodes)
+      if (!round.pledges.has(node)) send(node, { type: 'claim', round: round.number })
     this.#decide(round)
   }
 
@@ -173,7 +181,8 @@ export class Creation {
     } else {
       // The pledge is for an earlier round of this node. It is released only if the node is sure that it has not won that round.
       const isRemembered =
-        !this.#init.electorate().mayHaveForgotten || (number >= boot && number < boot + this.#rounds)
+        !this.#init.electorate().mayHaveForgotten ||
+        (number >= boot && number < boot + this.#rounds)
       if (!this.#hasWon && isRemembered) send(from, { type: 'release', round: number })
     }
   }
@@ -186,7 +195,12 @@ export class Creation {
   #decide({ voters, pledges, isListed }: Round): void {
     const { self, options, creationFacts, create } = this.#init
     const { creator } = creationFacts()
-    if (this.#hasWon || !isListed || !pledges.has(self) || pledges.size < Math.min(2, options.quorum.n))
+    if (
+      this.#hasWon ||
+      !isListed ||
+      !pledges.has(self) ||
+      pledges.size < Math.min(2, options.quorum.n)
+    )
       return
     const sure = [...pledges].flatMap(([node, mayHaveForgotten]) => (mayHaveForgotten ? [] : node))
     const lead = 2 * sure.length - voters.size + Number(creator === self && sure.includes(self))

@@ -24,7 +24,8 @@ export function nextElectorate(
 ): NodeId[] {
   const known = new Set(peers.map(({ id }) => id))
   const connected = peers.flatMap(({ id, connected }) => (connected ? id : []))
-  const hasMajority = 2 * (1 + before.filter((node) => connected.includes(node)).length) > 1 + before.length
+  const hasMajority =
+    2 * (1 + before.filter((node) => connected.includes(node)).length) > 1 + before.length
   const kept = hasMajority ? before.filter((node) => known.has(node)) : before
   return [...new Set([...kept, ...connected])].slice(0, ELECTORATE_NODES)
 }

@@ -8,5 +8,8 @@ export function recoveriesOf(epoch: number): number {
 
 /** @param random hexadecimal digits */
 export function epochAfter(epoch: number, random: string): number {
-  return (recoveriesOf(epoch) + 1) * 16 ** RANDOM_DIGITS + Number.parseInt(random.slice(0, RANDOM_DIGITS), 16)
+  return (
+    (recoveriesOf(epoch) + 1) * 16 ** RANDOM_DIGITS +
+    Number.parseInt(random.slice(0, RANDOM_DIGITS), 16)
+  )
 }

@@ -55,31 +55,47 @@ export class Group {
   #handover: { readonly from: MemberId; readonly term: number } | undefined
   /** The parts that exist only while this member is the leader. */
   #reign:
-    | { readonly leader: Leader; readonly service: Service; readonly reconfiguration: Reconfiguration }
+    | {
+        readonly leader: Leader
+        readonly service: Service
+        readonly reconfiguration: Reconfiguration
+      }
     | undefined
   /** The check for a rolled-back disk. It lasts from the start until this member first hears from a leader. */
   #probation: Probation | undefined
   /** Vote requests and votes that wait for the verdict of `#probation`: the latest of each sender. */
-  readonly #ballots = new Map<string, readonly [from: MemberId, message: MessageOf<'vote' | 'voted'>]>()
+  readonly #ballots = new Map<
+    string,
+    readonly [from: MemberId, message: MessageOf<'vote' | 'voted'>]
+  >()
 
   /** @throws Damaged */
   constructor(init: GroupInit) {
     const { member, group, epoch, options } = init
     this.#init = init
-    this.#times = { heartbeatMs: options.heartbeatMs, electionMs: options.electionMs, restMs: options.restMs }
+    this.#times = {
+      heartbeatMs: options.heartbeatMs,
+      electionMs: options.electionMs,
+      restMs: options.restMs
+    }
     this.raft = new Raft({
       ...init,
       keys: groupKeys(group),
       times: this.#times,
       send: (to, message, mayWait = false) => {
         measureWith(init.clocks, nodeOf(to), message)
-        init.send(nodeOf(to), { type: 'raft', group, epoch, from: member, to, rpc: message }, mayWait)
+        init.send(
+          nodeOf(to),
+          { type: 'raft', group, epoch, from: member, to, rpc: message },
+          mayWait
+        )
       },
       leaderChanged: () => this.#leaderChanged(),
       applied: () => this.service?.applied()
     })
     const others = allVoters(init.log.configuration.members).filter((voter) => voter !== member)
-    if (others.length > 0) this.#probation = new Probation([...new Set(others.map(nodeOf))], options)
+    if (others.length > 0)
+      this.#probation = new Probation([...new Set(others.map(nodeOf))], options)
   }
 
   get service(): Service | undefined {
@@ -122,7 +138,8 @@ export class Group {
     if (message.type === 'vote' && isBehind(message.last, raft.log.last)) raft.leaderLost()
     if (this.#ballots.size < BALLOTS) this.#ballots.set(`${message.type} ${from}`, [from, message])
     // Asks the other members how long their logs are. Their answers come to `heard`.
-    for (const node of this.#probation?.others ?? []) this.#send(node, { type: 'find', creates: false })
+    for (const node of this.#probation?.others ?? [])
+      this.#send(node, { type: 'find', creates: false })
     this.#judgeBallots()
   }
 
@@ -138,7 +155,8 @@ export class Group {
   #judgeBallots(): void {
     for (const [name, [from, message]] of this.#ballots) {
       const candidate = message.type === 'vote' ? message.last : this.raft.log.last
-      const verdict = this.#probation === undefined || this.#probation.admits(candidate, this.#init.now())
+      const verdict =
+        this.#probation === undefined || this.#probation.admits(candidate, this.#init.now())
       if (verdict !== undefined) this.#ballots.delete(name)
       if (verdict === true) this.raft.receive(from, message)
     }

@@ -49,8 +49,18 @@ export interface LocalGroupsInit extends SharedParts {
 
 /** What the node has of a group. */
 type Place =
-  | { readonly is: 'member'; readonly epoch: number; readonly group: Group; leaderlessBeats: number }
-  | { readonly is: 'remains'; readonly epoch: number; readonly log: Log | undefined; leaderlessBeats: number }
+  | {
+      readonly is: 'member'
+      readonly epoch: number
+      readonly group: Group
+      leaderlessBeats: number
+    }
+  | {
+      readonly is: 'remains'
+      readonly epoch: number
+      readonly log: Log | undefined
+      leaderlessBeats: number
+    }
   /** The writes that create or remove the member are not durable yet. */
   | { readonly is: 'changing'; readonly epoch: number }
 
@@ -134,8 +144,9 @@ export class LocalGroups {
 
   /** Groups in which this node heard no leader at the last heartbeat. */
   get leaderless(): number {
-    return [...this.#places.values()].filter((place) => place.is !== 'changing' && place.leaderlessBeats > 0)
-      .length
+    return [...this.#places.values()].filter(
+      (place) => place.is !== 'changing' && place.leaderlessBeats > 0
+    ).length
   }
 
   get deadline(): Millis {
@@ -193,7 +204,9 @@ export class LocalGroups {
     // The stored record is damaged, so this node's members may belong to an earlier group set. They are removed, or they would lead groups of their own
     // under the new set's id.
     this.#isCreating = true
-    this.journal.after(this.journal.write([...records, ...withoutMembers(disk)]), () => this.#open(groupSet))
+    this.journal.after(this.journal.write([...records, ...withoutMembers(disk)]), () =>
+      this.#open(groupSet)
+    )
   }
 
   /** Runs the elections, timers and heartbeats that are due. Returns whether it was time for a heartbeat. */
@@ -268,7 +281,9 @@ export class LocalGroups {
   }
 
   #withVoterAt(node: NodeId): Iterable<Raft> {
-    return this.#rafts().filter(({ log }) => allVoters(log.configuration.members).map(nodeOf).includes(node))
+    return this.#rafts().filter(({ log }) =>
+      allVoters(log.configuration.members).map(nodeOf).includes(node)
+    )
   }
 
   /** Ends all leaderships, as a crash would. */
@@ -283,10 +298,12 @@ export class LocalGroups {
     const joined = this.groupAt(index, epoch)
     const place = this.#places.get(index)
     const group = epoch === place?.epoch ? joined : undefined
-    if (message.type === 'raft' && message.to === group?.raft.id) return this.#deliver(from, group, message)
+    if (message.type === 'raft' && message.to === group?.raft.id)
+      return this.#deliver(from, group, message)
     const answer = (body: GroupMessageBody, inEpoch = epoch): void =>
       this.#init.send(from, { ...body, group: index, epoch: inEpoch })
-    const reportStatus = (): void => answer({ type: 'found', status: statusOf(place) }, place?.epoch ?? 0)
+    const reportStatus = (): void =>
+      answer({ type: 'found', status: statusOf(place) }, place?.epoch ?? 0)
     if (message.type === 'found') {
       if (place?.is === 'remains' && epoch >= place.epoch && message.status?.leading?.isServing)
         this.#purge(index, epoch)
@@ -302,7 +319,8 @@ export class LocalGroups {
       }
       reportStatus()
     } else if (epoch < (place?.epoch ?? epoch)) reportStatus()
-    else if (message.type === 'invite') this.#invited(message, (member) => answer({ type: 'joined', member }))
+    else if (message.type === 'invite')
+      this.#invited(message, (member) => answer({ type: 'joined', member }))
     else if (message.type === 'raft')
       // Until a purge is durable, a crash brings the member back.
       this.#afterWrites(() => answer({ type: 'vacant', member: message.to }))
@@ -319,7 +337,8 @@ export class LocalGroups {
     if (message.type === 'stopping') reconfiguration?.stopping(from)
     else if (message.type === 'dismiss') {
       // A later term may have given the member a vote again.
-      if (message.member === raft.id && message.term >= raft.term) this.#purge(message.group, message.epoch)
+      if (message.member === raft.id && message.term >= raft.term)
+        this.#purge(message.group, message.epoch)
     } else if (nodeOf(message.type === 'raft' ? message.from : message.member) !== from) return
     else if (message.type === 'raft') group.receive(message.from, message.rpc)
     else reconfiguration?.[message.type](message.member)
@@ -351,7 +370,8 @@ export class LocalGroups {
   #recover(from: NodeId, index: number, epoch: number): void {
     const place = this.#places.get(index)
     const raft = this.groupOf(index)?.raft
-    if (place?.is === 'changing' || epoch <= (place?.epoch ?? 0) || raft?.leaderId !== undefined) return
+    if (place?.is === 'changing' || epoch <= (place?.epoch ?? 0) || raft?.leaderId !== undefined)
+      return
     if (epoch <= (this.#recovered.get(index) ?? 0)) return
     // Another node chose this one for its log. If that log is gone, the message is out of date, and recovering from nothing would wipe the group.
     if (from !== this.#init.self && (statusOf(place)?.last.index ?? 0) === 0) return
@@ -363,7 +383,9 @@ export class LocalGroups {
       const log = this.#readLog(index)
       const last = log?.last ?? { index: 0, term: 0 }
       for (let at = (log?.checkpoint.index ?? 0) + 1; log !== undefined && at <= last.index; at++)
-        this.journal.write(log.entry(at).changes.map(([key, value]): Change => [keys.state + key, value]))
+        this.journal.write(
+          log.entry(at).changes.map(([key, value]): Change => [keys.state + key, value])
+        )
       // The index jumps by 2^32. In case this node's log is far behind or empty, it is also at least 2^15 for each second since 1970.
       const first = Math.max(last.index + 2 ** 32, Math.floor(this.#init.wall() / 1_000) * 2 ** 15)
       this.#storeFirstMember(index, epoch, last.term + 1, first)
@@ -469,7 +491,13 @@ export class LocalGroups {
     })
   }
 
-  #storeMember(index: number, epoch: number, member: MemberId, term: number, checkpoint: Checkpoint): void {
+  #storeMember(
+    index: number,
+    epoch: number,
+    member: MemberId,
+    term: number,
+    checkpoint: Checkpoint
+  ): void {
     const keys = groupKeys(index)
     this.journal.write([
       [keys.vote, VOTE.encode({ term, votedFor: undefined })],

@@ -21,7 +21,14 @@ import type { StalledPart } from '@halley/model'
 import { type Millis, type NodeId, REQUEST_TIMEOUT_MS } from '@halley/model'
 import type { GroupMessageBody, MemberState } from '../group-messages.ts'
 import { hasFullDisk, type Leader } from '../raft/leader.ts'
-import { allVoters, failuresSurvived, isMajority, isVoter, type MemberId, nodeOf } from '../raft/members.ts'
+import {
+  allVoters,
+  failuresSurvived,
+  isMajority,
+  isVoter,
+  type MemberId,
+  nodeOf
+} from '../raft/members.ts'
 import type { GroupParts } from '../shared-parts.ts'
 import type { PeerAllowances } from './allowances.ts'
 import { type Assignment, mayHaveOutsider } from './assignment.ts'
@@ -112,7 +119,8 @@ export class Reconfiguration {
       return
     }
     // A handover would wait for the disk. So would this member's vote, and the others need a majority without it.
-    const canVote = (member: MemberId): boolean => this.#answers(member) && this.#stallOf(member) !== 'disk'
+    const canVote = (member: MemberId): boolean =>
+      this.#answers(member) && this.#stallOf(member) !== 'disk'
     if (isMajority(leader.members, canVote)) leader.resign(this.#others.filter(canVote))
   }
 
@@ -146,7 +154,8 @@ export class Reconfiguration {
   joined(member: MemberId): void {
     const { leader } = this.#init
     const newcomer = this.#newcomers.get(nodeOf(member))
-    if (this.#dismissed.has(member) || leader.followers.get(member)?.isLost) return this.#dismiss(member)
+    if (this.#dismissed.has(member) || leader.followers.get(member)?.isLost)
+      return this.#dismiss(member)
     // If the node has another member by now, it reports the first one as vacant, and is invited again.
     if (newcomer === undefined || newcomer.member !== undefined) return
     newcomer.member = member
@@ -196,7 +205,9 @@ export class Reconfiguration {
       return !this.#isAbsent(other) && !(member !== undefined && this.#isFull(member))
     }
     return (
-      isMajority(leader.members, remains) || placement.isMisfit() || this.#list?.some(isSuccessor) === false
+      isMajority(leader.members, remains) ||
+      placement.isMisfit() ||
+      this.#list?.some(isSuccessor) === false
     )
   }
 
@@ -221,7 +232,8 @@ export class Reconfiguration {
     const { leader, allowances } = this.#init
     const lead = (member: MemberId): number => allowances.lead(nodeOf(member), code)
     // A strict successor might refuse the same event for another limit, and hand it back.
-    const strict = (member: MemberId): number => Number(allowances.isStrict(nodeOf(member), this.#list ?? []))
+    const strict = (member: MemberId): number =>
+      Number(allowances.isStrict(nodeOf(member), this.#list ?? []))
     const [successor] = this.#others
       .filter((member) => lead(member) > 0 && this.#mayLead(member))
       .sort((a, b) => strict(a) - strict(b) || lead(b) - lead(a))
@@ -232,14 +244,17 @@ export class Reconfiguration {
   /** Whether the other voters lack a majority without this follower, before or after the leader's removal. */
   needsToRetire(follower: MemberId): boolean {
     const { members } = this.#init.leader
-    const helps = (member: MemberId): boolean => member !== follower && this.stateOf(member) === 'current'
+    const helps = (member: MemberId): boolean =>
+      member !== follower && this.stateOf(member) === 'current'
     const isSpared = isMajority(members, helps) && isMajority({ voters: this.#others }, helps)
     return isVoter(members, follower) && !isSpared
   }
 
   get #others(): MemberId[] {
     const { leader, member: own } = this.#init
-    return leader.members.voters.filter((member) => member !== own && this.stateOf(member) !== 'lost')
+    return leader.members.voters.filter(
+      (member) => member !== own && this.stateOf(member) !== 'lost'
+    )
   }
 
   #lookUp(): void {
@@ -262,14 +277,16 @@ export class Reconfiguration {
     const { voters, isForming } = leader.members
     // The creator of a group has nobody to hand it to yet, so even a misfit invites the first members.
     const needsFirstMembers = isForming && voters.length === 1 && this.#init.options.quorum.n > 1
-    if (placement.isMisfit() && !this.#isRetiring && !needsFirstMembers) return this.#passOnAsMisfit()
+    if (placement.isMisfit() && !this.#isRetiring && !needsFirstMembers)
+      return this.#passOnAsMisfit()
     if (isForming || this.#trustsAssignment) this.#assigned = assignment.of(group)
     if (isForming && this.#assigned === undefined) return
     const wanted = this.#isRetiring ? this.#others : this.#wanted(this.#ranked(this.#list))
     this.#dismissUnneeded()
     const isReady = (member: MemberId | undefined): member is MemberId =>
       member !== undefined && (voters.includes(member) || this.stateOf(member) === 'current')
-    const isRight = wanted.length === voters.length && voters.every((member) => wanted.includes(member))
+    const isRight =
+      wanted.length === voters.length && voters.every((member) => wanted.includes(member))
     if (isRight && isForming) this.#finishForming()
     else if (isRight) return this.#spread(wanted[0] as MemberId)
     else if (
@@ -366,7 +383,9 @@ export class Reconfiguration {
     const { n } = options.quorum
     const intact = leader.members.voters.filter((member) => this.stateOf(member) !== 'lost')
     const voters = intact.filter((member) => !this.#isLeaving(nodeOf(member)))
-    const expected = voters.filter((member) => !this.#answers(member) && this.#isExpectedBack(member))
+    const expected = voters.filter(
+      (member) => !this.#answers(member) && this.#isExpectedBack(member)
+    )
     const wanted: (MemberId | undefined)[] = []
     const invited = new Set<NodeId>()
     for (const node of list) {
@@ -390,7 +409,9 @@ export class Reconfiguration {
     // at all, it is the smallest size that survives as many failures, such as 3 for 4, and a removed node that is down is of no use.
     const size = isSuccessorMissing ? intact.length : 2 * failuresSurvived(intact.length) + 1
     const needed = leaving
-      .filter((member) => this.#answers(member) || (isSuccessorMissing && this.#isExpectedBack(member)))
+      .filter(
+        (member) => this.#answers(member) || (isSuccessorMissing && this.#isExpectedBack(member))
+      )
       .sort((a, b) => Number(this.#answers(b)) - Number(this.#answers(a)))
     return [...staying, ...needed.slice(0, Math.max(0, Math.min(n, size) - staying.length))]
   }
@@ -424,7 +445,8 @@ export class Reconfiguration {
     const { members, followers } = this.#init.leader
     const voters = allVoters(members)
     for (const member of followers.keys()) {
-      if (voters.includes(member) || this.#newcomers.get(nodeOf(member))?.member === member) continue
+      if (voters.includes(member) || this.#newcomers.get(nodeOf(member))?.member === member)
+        continue
       if (this.stateOf(member) !== 'lost' && this.#isNeededAsWitness(member)) continue
       followers.delete(member)
       this.#dismiss(member)
@@ -481,7 +503,8 @@ export class Reconfiguration {
     const { leader, member: own, predecessor, allowances, now } = this.#init
     if (!this.#trustsAssignment) return
     const hasYielded = first === predecessor && allowances.isStrict(nodeOf(first), [nodeOf(own)])
-    const isMoved = first !== own && this.#mayLead(first) && !hasYielded && !this.#isSlow(nodeOf(first))
+    const isMoved =
+      first !== own && this.#mayLead(first) && !hasYielded && !this.#isSlow(nodeOf(first))
     this.#isContent = !isMoved && this.#newcomers.size === 0
     const waitMs = isMoved && this.#init.hasRequests() ? REQUEST_TIMEOUT_MS : STABLE_MS
     if (isMoved && now() - this.#calmSince < waitMs) return

@@ -24,7 +24,11 @@ export function isSlow(clocks: ClusterClocks, { electionMs }: RaftTimes, node: N
 }
 
 /** The election timeout of a member: long enough for two round trips to a majority, or each election would end before its votes arrive. */
-export function electionMsOf(clocks: ClusterClocks, { electionMs }: RaftTimes, members: Members): Millis {
+export function electionMsOf(
+  clocks: ClusterClocks,
+  { electionMs }: RaftTimes,
+  members: Members
+): Millis {
   if (members.voters.length === 0) return electionMs
   // `reachedByMajority` finds the highest value, so negated times give the shortest round trip within which a majority answers.
   const speed = (member: MemberId): number => -roundTripTo(clocks, nodeOf(member))

@@ -71,7 +71,8 @@ export class Stopping {
     const { placement, options } = this.#init
     const groups = this.#init.groups()
     const raft = groups?.groupOf(group)?.raft
-    if (groups === undefined || raft === undefined || this.#excusedIn.get(group) === raft.term) return false
+    if (groups === undefined || raft === undefined || this.#excusedIn.get(group) === raft.term)
+      return false
     const { members } = raft.log.configuration
     if (!isMajority(members, (member) => !placement.isDown?.(nodeOf(member)))) return false
     const voters = (members.outgoing ?? members.voters).map(nodeOf)
@@ -80,7 +81,8 @@ export class Stopping {
     if (this.#leaderOf(group) !== undefined) return true
     // A voter waits for an election as long as a request would. A former member waits briefly for its dismissal, which a witness does not get.
     return (
-      groups.leaderlessMs(group) < (isVoter(members, raft.id) ? options.requestTimeoutMs : options.electionMs)
+      groups.leaderlessMs(group) <
+      (isVoter(members, raft.id) ? options.requestTimeoutMs : options.electionMs)
     )
   }
 

@@ -30,7 +30,11 @@ interface Witness {
   readonly firstAskedAt: Millis
   askedAt: Millis
   /** The witness's answer, once it has come. `named`: its voters and its leader. `objects`: it counts against the nodes that it does not name. */
-  word?: { readonly named: readonly NodeId[]; readonly isMember: boolean; readonly objects: boolean }
+  word?: {
+    readonly named: readonly NodeId[]
+    readonly isMember: boolean
+    readonly objects: boolean
+  }
   leaderlessSince?: Millis | undefined
 }
 
@@ -76,7 +80,9 @@ export class Witnesses {
     }
     if (now() < (this.#believed.get(group)?.get(node) ?? Number.NEGATIVE_INFINITY)) return true
     if (!this.#isNamed(group, node)) return false
-    this.#believed.getOrInsertComputed(group, () => new LruMap(BELIEVED)).set(node, now() + TRANSITION_MS)
+    this.#believed
+      .getOrInsertComputed(group, () => new LruMap(BELIEVED))
+      .set(node, now() + TRANSITION_MS)
     return true
   }
 
@@ -97,7 +103,8 @@ export class Witnesses {
   /** A node that is believed has said that it leads the group. Nodes that are no longer its members are no longer believed. */
   led(group: number, leader: NodeId, status: GroupStatus): void {
     const believed = new LruMap<NodeId, Millis>(BELIEVED)
-    for (const node of [leader, ...namedIn(status)]) believed.set(node, this.#init.now() + TRANSITION_MS)
+    for (const node of [leader, ...namedIn(status)])
+      believed.set(node, this.#init.now() + TRANSITION_MS)
     this.#believed.set(group, believed)
   }
 
@@ -121,7 +128,9 @@ export class Witnesses {
     const others = inquiry.list.filter((other) => other !== self && other !== node)
     const witnesses = others.map((other) => this.#ask(group, inquiry, other))
     const pro = witnesses.filter(({ word }) => word?.named.includes(node)).length
-    const contra = witnesses.filter(({ word }) => word?.objects && !word.named.includes(node)).length
+    const contra = witnesses.filter(
+      ({ word }) => word?.objects && !word.named.includes(node)
+    ).length
     const isAwaited = ({ word, firstAskedAt }: Witness): boolean =>
       word === undefined && now() - firstAskedAt < 2 * options.heartbeatMs
     // With N = 1, a leader has no followers that could name it.
@@ -139,13 +148,18 @@ export class Witnesses {
       if (now() - usedAt < INQUIRY_MS) break
       this.#inquiries.delete(other)
     }
-    const inquiry = this.#inquiries.get(group) ?? { usedAt: 0, list: undefined, witnesses: new Map() }
+    const inquiry = this.#inquiries.get(group) ?? {
+      usedAt: 0,
+      list: undefined,
+      witnesses: new Map()
+    }
     inquiry.usedAt = now()
     this.#inquiries.delete(group)
     this.#inquiries.set(group, inquiry)
     placement.list(group, (list) => {
       inquiry.list = list
-      for (const node of inquiry.witnesses.keys()) if (!list.includes(node)) inquiry.witnesses.delete(node)
+      for (const node of inquiry.witnesses.keys())
+        if (!list.includes(node)) inquiry.witnesses.delete(node)
     })
     return inquiry
   }
@@ -153,7 +167,10 @@ export class Witnesses {
   /** Asks at most once in a heartbeat. */
   #ask(group: number, { witnesses }: Inquiry, node: NodeId): Witness {
     const { options, now, ask } = this.#init
-    const witness = witnesses.getOrInsertComputed(node, () => ({ firstAskedAt: now(), askedAt: -Infinity }))
+    const witness = witnesses.getOrInsertComputed(node, () => ({
+      firstAskedAt: now(),
+      askedAt: -Infinity
+    }))
     if (now() - witness.askedAt >= options.heartbeatMs) {
       witness.askedAt = now()
       ask(node, group)

@@ -39,7 +39,8 @@ export class Background {
       this.#waiting.delete(job)
       const outcome = job(() => {
         this.#waiting.delete(job)
-        this.#nextAt = this.#now() + Math.min(Math.max(SHORTEST_PAUSE_MS, this.#now() - since), PATIENCE_MS)
+        this.#nextAt =
+          this.#now() + Math.min(Math.max(SHORTEST_PAUSE_MS, this.#now() - since), PATIENCE_MS)
       })
       if (outcome === 'done') this.#jobs.delete(job)
       if (outcome === 'appended') return void this.#waiting.set(job, since + 10 * PATIENCE_MS)

@@ -34,7 +34,10 @@ export interface NewKeys {
 }
 
 export interface ClaimsInit extends GroupParts {
-  readonly askAllGroups: (question: RivalsQuestion, done: (answer: IndexAnswer | Failure) => void) => void
+  readonly askAllGroups: (
+    question: RivalsQuestion,
+    done: (answer: IndexAnswer | Failure) => void
+  ) => void
 }
 
 export interface Claim {
@@ -122,7 +125,8 @@ export class Claims {
     const obstacle = answers.map(obstacleIn).find((found) => found !== undefined)
     if (obstacle === undefined && claim.isAnnounced) return this.#decide(claim)
     if (obstacle === undefined && this.#announce(claim)) return this.#ask(claim)
-    if (answers.some((answer) => 'all' in answer && (answer.rival ?? group) < group)) this.#withdraw(claim)
+    if (answers.some((answer) => 'all' in answer && (answer.rival ?? group) < group))
+      this.#withdraw(claim)
     claim.obstacle = obstacle ?? CONTESTED
     this.#later(backoffMs(claim.retries, PAUSE_MS.first, PAUSE_MS.longest), () => this.#ask(claim))
     claim.retries++

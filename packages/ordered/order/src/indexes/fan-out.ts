@@ -25,7 +25,9 @@ export function askAllGroups(
   const refused: number[] = []
   const cancels = new Set<() => void>()
   const stamps =
-    question.op === 'watch' ? Array.from({ length: count }, (_, at) => question.stamps[at] ?? 0) : []
+    question.op === 'watch'
+      ? Array.from({ length: count }, (_, at) => question.stamps[at] ?? 0)
+      : []
   let hasChanged = false
   /** The requests in flight that will be answered at once, unlike the long polls of a watch. A watch that has seen a change waits only for these. */
   let urgent = 0
@@ -38,14 +40,21 @@ export function askAllGroups(
   const endIfAnswered = (): void => {
     if (cancels.size > 0 && !(hasChanged && urgent === 0)) return
     refused.sort((a, b) => a - b)
-    end({ ...joined(question, results), all: count, stamps, ...(refused.length > 0 && { refused }) })
+    end({
+      ...joined(question, results),
+      all: count,
+      stamps,
+      ...(refused.length > 0 && { refused })
+    })
   }
 
   // Asks the leader of the first group about all of them. It then asks again about the groups for which that node could not answer (`missed`), and those
   // that a count has not finished (`rest`). The first of the latter continues after the position `resume`.
   const ask = (groups: readonly number[], resume?: string): void => {
     const own =
-      question.op === 'watch' ? { ...question, stamps: groups.map((group) => stamps[group] ?? 0) } : question
+      question.op === 'watch'
+        ? { ...question, stamps: groups.map((group) => stamps[group] ?? 0) }
+        : question
     const isUrgent = groups.some((group) => !stamps[group])
     urgent += Number(isUrgent)
     const cancel = router.ask(
@@ -63,7 +72,8 @@ export function askAllGroups(
         if (!('kind' in outcome) || outcome.kind !== 'indexed') return end(outcome)
         const isAsked = (group: number): boolean => groups.includes(group)
         // A follow-up request must cover fewer groups or entries, so that a faulty node cannot cause an endless loop.
-        const isProgress = outcome.rest.length < groups.length || (outcome.resume ?? '') > (resume ?? '')
+        const isProgress =
+          outcome.rest.length < groups.length || (outcome.resume ?? '') > (resume ?? '')
         if (
           outcome.missed.includes(groups[0] as number) ||
           ![...outcome.missed, ...outcome.rest].every(isAsked) ||
@@ -94,7 +104,9 @@ export function askAllGroups(
 }
 
 function isRefusal(outcome: Outcome): boolean {
-  return 'response' in outcome && !outcome.response.ok && outcome.response.failure.code === 'NOT_A_HOME'
+  return (
+    'response' in outcome && !outcome.response.ok && outcome.response.failure.code === 'NOT_A_HOME'
+  )
 }
 
 function joined(question: AnyIndexQuestion, results: readonly IndexResult[]): PartialAnswer {
@@ -112,7 +124,9 @@ function joined(question: AnyIndexQuestion, results: readonly IndexResult[]): Pa
   if (question.op !== 'page') return { ...answer, entries: lists.flat().slice(0, NAMED_FAILURES) }
   const { entries, hasMore } = merged(lists, question.span.reverse === true, question.limit)
   // A node whose answer has ended early may have further entries right after its last one.
-  const ends = new Set(results.flatMap((result) => (result.hasMore ? result.entries.slice(-1) : [])))
+  const ends = new Set(
+    results.flatMap((result) => (result.hasMore ? result.entries.slice(-1) : []))
+  )
   const end = entries.findIndex((entry) => ends.has(entry))
   return {
     ...answer,

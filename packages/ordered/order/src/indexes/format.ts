@@ -59,7 +59,10 @@ export interface WantedIndex {
   readonly className: string
   readonly definition: IndexDefinition
   /** The versions of the class that declare the index, with its name and types in each. Only their calls fail if it cannot hold an instance. */
-  readonly declared: ReadonlyMap<number, { readonly name: string; readonly types: IndexDefinition['types'] }>
+  readonly declared: ReadonlyMap<
+    number,
+    { readonly name: string; readonly types: IndexDefinition['types'] }
+  >
 }
 
 const DEFINITION = mapped(

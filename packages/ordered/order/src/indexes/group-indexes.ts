@@ -95,7 +95,10 @@ export interface Slot {
   /** Cache of the entries of the last two states. A call's new state is indexed twice, and is then the former state of the next call. */
   readonly recent: [Sibling, Indexed][]
   /** Cache of the first entries of recent spans (`page`). `isWhole`: the span has no others. */
-  readonly pages: LruMap<string, { readonly stamp: number; readonly pairs: Pair[]; isWhole: boolean }>
+  readonly pages: LruMap<
+    string,
+    { readonly stamp: number; readonly pairs: Pair[]; isWhole: boolean }
+  >
 }
 
 /** What a draft (a new version of an object that is not in the log yet) does to the indexes, if they can take it. */
@@ -145,7 +148,8 @@ export class GroupIndexes {
       const totals = this.#totalsOf(name)
       if (head === undefined || head.state === 'dropped') this.#dropped.add(name)
       else {
-        const isSound = totals !== undefined && head.epoch === epoch && isUnchangedSince(log, head.term)
+        const isSound =
+          totals !== undefined && head.epoch === epoch && isUnchangedSince(log, head.term)
         const slot = this.#add(name, { ...head, term: leader.term }, totals ?? NO_INDEX_TOTALS)
         if (isSound) changes.push(headChange(slot), ...slot.census.resume(store.view, head.term))
         else changes.push(this.#drop(slot))
@@ -168,14 +172,16 @@ export class GroupIndexes {
     if (after >= before) return
     const start = INDEX_KEYS.content + name + table
     const span = { after: start + after, before: start + before, reverse }
-    for (const [key, value] of this.#init.store.view.scan(span)) yield [key.slice(start.length), value]
+    for (const [key, value] of this.#init.store.view.scan(span))
+      yield [key.slice(start.length), value]
   }
 
   /** Like a scan of the entries. The first few are cached until the index changes, because most groups give a page no more than those. */
   *page(slot: Slot, span: Span): Iterable<Pair> {
     const name = `${span.reverse} ${span.after.length} ${span.after}${span.before}`
     const known = slot.pages.get(name)
-    const page = known?.stamp === slot.stamp ? known : { stamp: slot.stamp, pairs: [], isWhole: false }
+    const page =
+      known?.stamp === slot.stamp ? known : { stamp: slot.stamp, pairs: [], isWhole: false }
     slot.pages.set(name, page)
     yield* page.pairs
     if (page.isWhole) return
@@ -204,7 +210,8 @@ export class GroupIndexes {
     if (totals.expiring === 0 || (expiryOfEntry(entry[1]) ?? Infinity) > store.time) return false
     try {
       return (
-        store.load(orderedKey(`${head.className}/${itemOfEntry(head.definition, entry).id}`)) === undefined
+        store.load(orderedKey(`${head.className}/${itemOfEntry(head.definition, entry).id}`)) ===
+        undefined
       )
     } catch (error) {
       if (error instanceof Damaged || error instanceof ModelError) return false
@@ -229,7 +236,11 @@ export class GroupIndexes {
       if (this.#byId.has(id)) continue
       store.seal()
       const [first] = store.view.scan(instancesAfter(className, ''))
-      const progress = { state: first === undefined ? 'ready' : 'building', cursor: '', scanned: 0 } as const
+      const progress = {
+        state: first === undefined ? 'ready' : 'building',
+        cursor: '',
+        scanned: 0
+      } as const
       const head = { id, className, definition, revision, epoch, term: leader.term, ...progress }
       const slot = this.#add(numberKey(log.last.index + 1), head, NO_INDEX_TOTALS)
       store.append([headChange(slot), slot.census.advance(head.state === 'ready' ? undefined : '')])
@@ -291,7 +302,8 @@ export class GroupIndexes {
         if (keys.length > 0) newKeys.push({ ...this.#described(slot), keys })
       }
       const isUpgrade = before !== undefined && before.code?.hash !== after?.code?.hash
-      if (cause === 'import' || was.failure !== undefined || (isUpgrade && cause !== 'call')) continue
+      if (cause === 'import' || was.failure !== undefined || (isUpgrade && cause !== 'call'))
+        continue
       const version = parseStub(after?.code?.source)?.version ?? 0
       const declared = this.#catalog?.indexes.get(slot.head.id)?.declared.get(version)
       // Only the versions of the class that declare the index are bound by it.
@@ -327,11 +339,15 @@ export class GroupIndexes {
       const totals = difference(changes, slot, slot.totals, id, was, is)
       const [left, joined] = [kindOf(before, was.types), kindOf(after, is.types)]
       if (left !== joined && slot.census.covers(id)) {
-        const hasOtherKinds = [slot.census.add(changes, left, -1), slot.census.add(changes, joined, 1)]
+        const hasOtherKinds = [
+          slot.census.add(changes, left, -1),
+          slot.census.add(changes, joined, 1)
+        ]
         if (hasOtherKinds.includes(true)) this.#touch(slot)
       }
       if (changes.length === own) continue
-      if (isWithin(sizeOf(changes.slice(own), size), ENTRY_ROOM)) this.#commit(changes, slot, totals)
+      if (isWithin(sizeOf(changes.slice(own), size), ENTRY_ROOM))
+        this.#commit(changes, slot, totals)
       else changes.splice(own, changes.length, this.#drop(slot))
       size = sizeOf(changes.slice(own), size)
     }
@@ -464,7 +480,11 @@ export class GroupIndexes {
     const { store } = this.#init
     const start = INDEX_KEYS.content + name
     const changes: Change[] = []
-    const hasMore = addRemovals(changes, store.view.scan({ after: start, before: start + TOTALS }), STEP)
+    const hasMore = addRemovals(
+      changes,
+      store.view.scan({ after: start, before: start + TOTALS }),
+      STEP
+    )
     if (hasMore) return store.append(changes)
     this.#dropped.delete(name)
     store.count(-(this.#totalsOf(name)?.bytes ?? 0))
@@ -479,7 +499,8 @@ export class GroupIndexes {
  */
 function isUnchangedSince(log: Log, term: number): boolean {
   for (let { index } = log.last; (log.termAt(index) as number) > term; index--)
-    if (index === log.base.index || unlessDamaged(() => log.entry(index))?.changes.length !== 0) return false
+    if (index === log.base.index || unlessDamaged(() => log.entry(index))?.changes.length !== 0)
+      return false
   return true
 }
 
@@ -513,7 +534,11 @@ function keysAdded({ head }: Slot, is: Indexed, earlier: readonly Indexed[]): st
     .flatMap((position) => uniqueKeyAt(head.definition, position) ?? [])
 }
 
-function sumFailure(slots: readonly Slot[], id: string, version: Sibling | undefined): string | undefined {
+function sumFailure(
+  slots: readonly Slot[],
+  id: string,
+  version: Sibling | undefined
+): string | undefined {
   const { allEntries, allEntriesBytes } = INDEX_LIMITS
   let [entries, bytes] = [0, 0]
   for (const indexed of slots.map((slot) => indexedIn(slot, id, version))) {
@@ -558,14 +583,16 @@ function difference(
       changes.push([start + ENTRIES + position, value])
   }
   if (was.failure !== is.failure) {
-    const reason = is.failure === undefined ? null : Buffer.from(is.failure.slice(0, REASON_CHARACTERS))
+    const reason =
+      is.failure === undefined ? null : Buffer.from(is.failure.slice(0, REASON_CHARACTERS))
     changes.push([start + FAILURES + textKey(id), reason])
   }
   if (changes.length === first) return undefined
   return {
     entries: totals.entries + is.entries.size - was.entries.size,
     expiring: totals.expiring + expiringIn(is) - expiringIn(was),
-    unindexed: totals.unindexed + Number(is.failure !== undefined) - Number(was.failure !== undefined),
+    unindexed:
+      totals.unindexed + Number(is.failure !== undefined) - Number(was.failure !== undefined),
     bytes: totals.bytes + is.bytes - was.bytes
   }
 }

@@ -49,7 +49,9 @@ export function answerFrom(
     sources.reduce((all, { slot }) => all + (slot ? of(slot) : 0), 0)
   const versions =
     types &&
-    distinctVersions(sources.map(({ slot }) => (slot?.census.isComplete ? slot.census.versions : undefined)))
+    distinctVersions(
+      sources.map(({ slot }) => (slot?.census.isComplete ? slot.census.versions : undefined))
+    )
   const answer = {
     ...EMPTY_ANSWER,
     ready: built.length,
@@ -69,8 +71,13 @@ export function answerFrom(
   const damaged = new Set<Built>()
   const scan = (source: Built, span: Span) => {
     const { indexes, slot } = source
-    if (question.op === 'count') return liveEntries(source, indexes.scan(slot, ENTRIES, span), damaged)
-    return liveEntries(source, spans ? entriesIn(source, span, spans) : indexes.page(slot, span), damaged)
+    if (question.op === 'count')
+      return liveEntries(source, indexes.scan(slot, ENTRIES, span), damaged)
+    return liveEntries(
+      source,
+      spans ? entriesIn(source, span, spans) : indexes.page(slot, span),
+      damaged
+    )
   }
   const found =
     question.op === 'page'
@@ -99,7 +106,8 @@ export function rivalsIn(
     if (slot?.head.state !== 'ready' || !slot.head.definition.unique) continue
     ready++
     if (count === 0 && keys.some((key) => indexes.isTaken(slot, key))) count++
-    if (group !== claimant && keys.some((key) => indexes.claims.isAnnounced(id, key))) rivals.push(group)
+    if (group !== claimant && keys.some((key) => indexes.claims.isAnnounced(id, key)))
+      rivals.push(group)
   }
   return { ...EMPTY_ANSWER, ready, count, ...lowestRival(rivals) }
 }
@@ -125,14 +133,20 @@ function unindexedIn({ totals, census }: Slot, types: KeyTypes = []): number {
 }
 
 function* failuresOf({ indexes, slot }: Source): Iterable<Pair> {
-  if (slot !== undefined && slot.totals.unindexed > 0) yield* indexes.scan(slot, FAILURES, EVERYTHING)
+  if (slot !== undefined && slot.totals.unindexed > 0)
+    yield* indexes.scan(slot, FAILURES, EVERYTHING)
 }
 
 /** The entries in some parts of a span. A group has no entries in most parts, so the first entry beyond one part shows which others to skip. */
-function* entriesIn({ indexes, slot }: Built, whole: Span, parts: readonly Span[]): Generator<Pair> {
+function* entriesIn(
+  { indexes, slot }: Built,
+  whole: Span,
+  parts: readonly Span[]
+): Generator<Pair> {
   let beyond: string | undefined
   for (const part of parts) {
-    if (beyond !== undefined && (whole.reverse ? beyond <= part.after : beyond >= part.before)) continue
+    if (beyond !== undefined && (whole.reverse ? beyond <= part.after : beyond >= part.before))
+      continue
     beyond = undefined
     const rest = whole.reverse ? { ...whole, before: part.before } : { ...whole, after: part.after }
     for (const pair of indexes.scan(slot, ENTRIES, rest)) {

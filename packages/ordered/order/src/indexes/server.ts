@@ -16,7 +16,14 @@ import type { LocalGroups } from '../groups/local-groups.ts'
 import type { Service } from '../objects/service.ts'
 import { failed, NOT_HERE, POLL_MS, type Result } from '../questions.ts'
 import type { Leader } from '../raft/leader.ts'
-import { allVoters, isMajority, type MemberId, type Members, NONCE_DIGITS, nodeOf } from '../raft/members.ts'
+import {
+  allVoters,
+  isMajority,
+  type MemberId,
+  type Members,
+  NONCE_DIGITS,
+  nodeOf
+} from '../raft/members.ts'
 import type { NodeParts } from '../shared-parts.ts'
 import { EMPTY_ANSWER, type IndexRequest, type TermCheck } from './format.ts'
 import { answerFrom, rivalsIn, type Source } from './reads.ts'
@@ -85,8 +92,11 @@ export class IndexServer {
 
   get deadline(): Millis {
     if (this.#paused.length > 0) return 0
-    if (this.#rounds.size + this.#uncommitted.size + this.#watches.size === 0) return Number.POSITIVE_INFINITY
-    const firsts = [this.#rounds, this.#uncommitted, this.#watches].map((all) => all.values().next().value)
+    if (this.#rounds.size + this.#uncommitted.size + this.#watches.size === 0)
+      return Number.POSITIVE_INFINITY
+    const firsts = [this.#rounds, this.#uncommitted, this.#watches].map(
+      (all) => all.values().next().value
+    )
     return Math.min(...firsts.map((first) => first?.until ?? Number.POSITIVE_INFINITY))
   }
 
@@ -105,7 +115,12 @@ export class IndexServer {
    * @param from the node that has sent the request, or passed it on. Terms count only for its own members
    * @param mayRead whether the asking node may read what the group stores
    */
-  ask(from: NodeId, request: IndexRequest, mayRead: (group: number) => boolean, reply: Asker['reply']): void {
+  ask(
+    from: NodeId,
+    request: IndexRequest,
+    mayRead: (group: number) => boolean,
+    reply: Asker['reply']
+  ): void {
     if (this.#confirming + this.#uncommitted.size >= ASKERS || this.#watches.size >= WATCHES)
       return reply(failed(BUSY))
     const local = this.#init.groups()
@@ -116,8 +131,12 @@ export class IndexServer {
       if (!raft?.leader || !service?.servesIndex(request.question.id) || !mayRead(group)) continue
       const { epoch, term, nonce } = terms.get(group) ?? {}
       // The sender's member, if it is in this leader's term. A member's id is its nonce and its node.
-      const sender = term === raft.term && epoch === local?.epochOf(group) ? nonce + from : undefined
-      const isConfirmed = isMajority(raft.leader.members, (member) => member === raft.id || member === sender)
+      const sender =
+        term === raft.term && epoch === local?.epochOf(group) ? nonce + from : undefined
+      const isConfirmed = isMajority(
+        raft.leader.members,
+        (member) => member === raft.id || member === sender
+      )
       led.push({ group, leader: raft.leader, service, isConfirmed })
     }
     const asker = { request, reply, led, until: 0 }
@@ -149,7 +168,8 @@ export class IndexServer {
     const now = this.#init.now()
     if (now < this.deadline) return
     for (const reply of this.#paused.splice(0)) reply()
-    for (const [number, round] of this.#rounds) if (round.until <= now) this.#endRound(number, round)
+    for (const [number, round] of this.#rounds)
+      if (round.until <= now) this.#endRound(number, round)
     for (const asker of this.#uncommitted)
       if (asker.until <= now && this.#uncommitted.delete(asker)) asker.reply(NOT_HERE)
     for (const asker of this.#watches) {
@@ -163,7 +183,8 @@ export class IndexServer {
     if (this.#arrived.length > 0) this.#beginRound(this.#arrived.splice(0))
     if (this.#changed.size === 0) return
     for (const id of this.#changed)
-      for (const asker of this.#watchesById.get(id) ?? []) if (this.#isOutdated(asker)) this.#endWatch(asker)
+      for (const asker of this.#watchesById.get(id) ?? [])
+        if (this.#isOutdated(asker)) this.#endWatch(asker)
     this.#changed.clear()
   }
 
@@ -171,7 +192,12 @@ export class IndexServer {
 
   #beginRound(askers: readonly Asker[]): void {
     const { self, options, now, send } = this.#init
-    const round: Round = { askers, until: now() + options.heartbeatMs, open: new Map(), asked: new Map() }
+    const round: Round = {
+      askers,
+      until: now() + options.heartbeatMs,
+      open: new Map(),
+      asked: new Map()
+    }
     for (const { led } of askers)
       for (const { group, leader, isConfirmed } of led)
         if (!isConfirmed) round.open.set(group, { leader, agreed: [] })
@@ -259,7 +285,9 @@ export class IndexServer {
 
   #isOutdated(asker: Asker): boolean {
     const { question } = asker.request
-    return question.op === 'watch' && stampsOf(asker).some((stamp, at) => stamp !== question.stamps[at])
+    return (
+      question.op === 'watch' && stampsOf(asker).some((stamp, at) => stamp !== question.stamps[at])
+    )
   }
 
   #endWatch(asker: Asker): void {
@@ -289,7 +317,11 @@ function agree({ open }: Round, group: number, member: MemberId): void {
 const VOTERS = new WeakMap<Members, readonly { member: MemberId; node: NodeId; nonce: string }[]>()
 
 function votersOf(members: Members) {
-  const split = (member: MemberId) => ({ member, node: nodeOf(member), nonce: member.slice(0, NONCE_DIGITS) })
+  const split = (member: MemberId) => ({
+    member,
+    node: nodeOf(member),
+    nonce: member.slice(0, NONCE_DIGITS)
+  })
   return VOTERS.getOrInsertComputed(members, () => allVoters(members).map(split))
 }
 

@@ -32,7 +32,11 @@ export function attachmentsIn(view: Readable, born: string): Attachments {
       return bytes && ATTACHMENT.decode(bytes)
     },
     *scan({ after, before, reverse }) {
-      for (const [key, bytes] of view.scan({ after: start + after, before: start + before, reverse }))
+      for (const [key, bytes] of view.scan({
+        after: start + after,
+        before: start + before,
+        reverse
+      }))
         yield [key.slice(start.length), ATTACHMENT.decode(bytes)]
     },
     totals(table) {
@@ -68,7 +72,12 @@ export function attach(view: View, born: string, attached: readonly AttachmentCh
     const former = view.read(start + name)
     if (former === undefined && value === null) continue
     const before = tables.get(name.charAt(0)) ?? stored.totals(name.charAt(0))
-    const after = resized(before, name, former && Math.max(0, former.length - TAG_BYTES), value?.length)
+    const after = resized(
+      before,
+      name,
+      former && Math.max(0, former.length - TAG_BYTES),
+      value?.length
+    )
     tables.set(name.charAt(0), after)
     growth += after.bytes - before.bytes
     changes.push([start + name, value && ATTACHMENT.encode(value)])

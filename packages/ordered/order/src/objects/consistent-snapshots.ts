@@ -30,7 +30,12 @@ const LEASE = stored(
 type Lease = TypeOf<typeof LEASE>
 
 /** The first letters of the keys that an export reads. */
-const PRESERVED = new Set<string>([KEYS.object, KEYS.code, KEYS.attached, ...Object.values(OUTBOX_KEYS)])
+const PRESERVED = new Set<string>([
+  KEYS.object,
+  KEYS.code,
+  KEYS.attached,
+  ...Object.values(OUTBOX_KEYS)
+])
 
 /** A former value is saved under `KEYS.saved + cut + key`, after one of these bytes. ABSENT: the key did not exist at the moment of the snapshot. */
 const [PRESENT, ABSENT] = [0, 1]
@@ -174,7 +179,9 @@ export function viewAt(view: Readable, cut: string | undefined): Readable | unde
       return saved === undefined ? view.read(key) : unwrap(saved)
     },
     *scan({ after, before }: Span) {
-      const formers = view.scan({ after: prefix + after, before: prefix + before })[Symbol.iterator]()
+      const formers = view
+        .scan({ after: prefix + after, before: prefix + before })
+        [Symbol.iterator]()
       let next = formers.next()
       /** The saved pairs up to and including a key. Returns whether the key is among them. */
       function* savedUpTo(last: string): Generator<Pair, boolean> {
@@ -187,7 +194,8 @@ export function viewAt(view: Readable, cut: string | undefined): Readable | unde
         return false
       }
       try {
-        for (const pair of view.scan({ after, before })) if (!(yield* savedUpTo(pair[0]))) yield pair
+        for (const pair of view.scan({ after, before }))
+          if (!(yield* savedUpTo(pair[0]))) yield pair
         yield* savedUpTo(before)
       } finally {
         formers.return?.()
@@ -200,9 +208,15 @@ export function viewAt(view: Readable, cut: string | undefined): Readable | unde
  * What a change of `key` does to its saved value under `name`, if anything. A key that is absent both then and now needs none. So a snapshot never
  * saves more than the keys of that moment and those of the present, however long it is kept while keys come and go.
  */
-function changeOfSaved(view: Readable, name: string, key: string, isRemoved: boolean): Change | undefined {
+function changeOfSaved(
+  view: Readable,
+  name: string,
+  key: string,
+  isRemoved: boolean
+): Change | undefined {
   const saved = view.read(name)
-  if (saved !== undefined) return isRemoved && unwrap(saved) === undefined ? [name, null] : undefined
+  if (saved !== undefined)
+    return isRemoved && unwrap(saved) === undefined ? [name, null] : undefined
   const former = view.read(key)
   return isRemoved && former === undefined ? undefined : [name, wrap(former)]
 }

@@ -91,7 +91,8 @@ export class Deduplicator {
 
   /** An earlier attempt at the request is in progress. */
   #submitAfter(earlier: Run, requester: Requester, request: ClientRequest, caller: Caller): void {
-    if (earlier.waiting.length >= WAITING_ATTEMPTS) return this.#parts.requesters.fail(requester, REPEATED)
+    if (earlier.waiting.length >= WAITING_ATTEMPTS)
+      return this.#parts.requesters.fail(requester, REPEATED)
     earlier.whenEnded(() => {
       // The earlier attempt gave up on a unique key. If this one waited as long, its client would time out without learning that nothing was done.
       if (earlier.claim?.failure?.code === 'BUSY')
@@ -122,7 +123,8 @@ export class Deduplicator {
   }
 
   #beginInOrder(run: Run, identified: IdentifiedRequest): void {
-    const predecessor = identified.after === undefined ? undefined : this.#inProgress.get(identified.after)
+    const predecessor =
+      identified.after === undefined ? undefined : this.#inProgress.get(identified.after)
     if (predecessor !== undefined && predecessor.waiting.length >= WAITING_ATTEMPTS)
       return this.#parts.requesters.fail(run.requester, REPEATED)
     for (const name of identified.names) this.#inProgress.set(name, run)
@@ -141,5 +143,7 @@ export class Deduplicator {
 
 /** Whether the predecessor is a call that is already queued for the same instance. Calls keep their order there, so the successor need not wait. */
 function isAheadOf({ hasBegun, identified }: Run, { op, key }: ClientRequest): boolean {
-  return hasBegun && op === 'call' && identified?.request.op === op && identified.request.key === key
+  return (
+    hasBegun && op === 'call' && identified?.request.op === op && identified.request.key === key
+  )
 }

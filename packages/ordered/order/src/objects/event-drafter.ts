@@ -37,14 +37,19 @@ export class EventDrafter {
     const { sending, tickFailure } = commit
     if (tickFailure !== undefined && this.#parts.term.isForNextLeader(tickFailure)) return ELSEWHERE
     const written =
-      sending === undefined ? this.#draftObject(run, commit) : this.#draftWithSends(run, commit, sending)
+      sending === undefined
+        ? this.#draftObject(run, commit)
+        : this.#draftWithSends(run, commit, sending)
     if ('record' in written) this.#draftRoom(run, commit)
     return written
   }
 
   // ── the object ──
 
-  #draftObject(run: Run, { key, base, edits, attached, visitor, upgradedState, sending }: Commit): Written {
+  #draftObject(
+    run: Run,
+    { key, base, edits, attached, visitor, upgradedState, sending }: Commit
+  ): Written {
     const { store, indexes, cuts } = this.#parts
     const { request } = run
     const before = this.#reader.load(request)
@@ -61,9 +66,16 @@ export class EventDrafter {
     const nextContent = staged === undefined ? content : { ...content, born: staged.version.born }
 
     indexes.follow()
-    const sharesEntry = sending === undefined && mayShareEntry(run, cuts) && keepsCode(before, content)
+    const sharesEntry =
+      sending === undefined && mayShareEntry(run, cuts) && keepsCode(before, content)
     const version = store.next(nextContent, sharesEntry ? key : undefined)
-    const draft = { key, before, after: version.kind === 'value' ? version : undefined, attached, staged }
+    const draft = {
+      key,
+      before,
+      after: version.kind === 'value' ? version : undefined,
+      attached,
+      staged
+    }
 
     const readFailure = this.#reader.attachmentFailure(run, key)
     if (readFailure !== undefined) return readFailure
@@ -87,7 +99,11 @@ export class EventDrafter {
     return term.readOrRetire(() => stagedFor(store, key, restored, term.asStranger(importer)))
   }
 
-  #storageFailure(draft: Draft, visitor: Commit['visitor'], indexBytes: number): Failure | undefined {
+  #storageFailure(
+    draft: Draft,
+    visitor: Commit['visitor'],
+    indexBytes: number
+  ): Failure | undefined {
     try {
       return this.#parts.store.roomFailure(draft, visitor, undefined, indexBytes)
     } catch (error) {

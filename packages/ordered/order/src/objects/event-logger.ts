@@ -51,7 +51,8 @@ export class EventLogger {
       return store.join(draft, release, isRecorded ? bytesOf(response) : 0, run.indexed)
     }
     // The event of a message or of an answer also logs that this has been handled.
-    const handled = response && outboxEvent?.conclude(response, sent !== undefined, draft !== undefined)
+    const handled =
+      response && outboxEvent?.conclude(response, sent !== undefined, draft !== undefined)
     const receipt = receipts.changes()
     const changes = [...receipt, ...(added?.changes ?? []), ...(handled ?? [])]
     if (draft === undefined && changes.length === 0) this.#holdWithoutEntry(run, release)
@@ -66,7 +67,10 @@ export class EventLogger {
     return this.#drafter.discardIfTooLarge(run, identified.names.length * receipt.length)
   }
 
-  #recordReceipt(run: Run, response: ClientResponse | undefined): 'recorded' | 'not-needed' | 'no-room' {
+  #recordReceipt(
+    run: Run,
+    response: ClientResponse | undefined
+  ): 'recorded' | 'not-needed' | 'no-room' {
     if (run.identified === undefined || response === undefined || run.isRerun) return 'not-needed'
     const isRecorded = this.#parts.receipts.record(run.identified, response, run.hasEffect)
     if (isRecorded === undefined) return 'no-room'
@@ -82,7 +86,11 @@ export class EventLogger {
     else leader.afterCommit(release)
   }
 
-  #appendEntry({ request, requester, caller, draft }: Run, changes: Change[], release: () => void): void {
+  #appendEntry(
+    { request, requester, caller, draft }: Run,
+    changes: Change[],
+    release: () => void
+  ): void {
     const { store, outbox, cuts, term, leader } = this.#parts
     if (requester !== undefined) requester.isLogged = true
     store.append(changes, draft)
@@ -109,5 +117,7 @@ export class EventLogger {
 
 /** About what the response takes in a receipt. */
 function bytesOf(response: ClientResponse | undefined): number {
-  return response?.ok && response.op === 'get' ? 128 + (response.replies[0]?.value.length ?? 0) : 4_096
+  return response?.ok && response.op === 'get'
+    ? 128 + (response.replies[0]?.value.length ?? 0)
+    : 4_096
 }

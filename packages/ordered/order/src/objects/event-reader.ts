@@ -90,7 +90,9 @@ export class EventReader {
     // The leader is not among the followers, and has every entry.
     const has = (voter: MemberId): boolean =>
       (followers.get(voter)?.match ?? Number.POSITIVE_INFINITY) >= neededIndex
-    return new Map(allVoters(members).map((voter) => [nodeOf(voter), has(voter) ? record : undefined]))
+    return new Map(
+      allVoters(members).map((voter) => [nodeOf(voter), has(voter) ? record : undefined])
+    )
   }
 }
 

@@ -87,7 +87,9 @@ export const CLOCKS = stored(struct({ time: whole(), age: SUM }))
 const CODE_ID = orUndefined(SHA_256)
 
 /** The id of its code · a record with one version, without the code. Every call reads and writes an object, so this is written by hand. */
-export const OBJECT = stored<Codec<{ readonly codeId: string | undefined; readonly version: Sibling }>>({
+export const OBJECT = stored<
+  Codec<{ readonly codeId: string | undefined; readonly version: Sibling }>
+>({
   write(to, { codeId, version }) {
     CODE_ID.write(to, codeId)
     writeSoleVersion(to, version)
@@ -159,5 +161,8 @@ export const RECEIPT = stored(
 
 /** A page of a session (sessions.ts): encoded answers with their request numbers, and the mark, below which numbers are refused. */
 export const PAGE = stored(
-  struct({ mark: whole(), answers: list(pair(whole(), view(LARGE_RECORD_BYTES)), LARGE_RECORD_BYTES) })
+  struct({
+    mark: whole(),
+    answers: list(pair(whole(), view(LARGE_RECORD_BYTES)), LARGE_RECORD_BYTES)
+  })
 )

@@ -15,7 +15,13 @@
 //
 // `age` is for receipts and leases. It adds up how long leaders have led, and no wall clock can advance it.
 import type { ClusterClocks, Millis, NodeId } from '@halley/model'
-import { allVoters, type MemberId, type Members, nodeOf, reachedByMajority } from '../raft/members.ts'
+import {
+  allVoters,
+  type MemberId,
+  type Members,
+  nodeOf,
+  reachedByMajority
+} from '../raft/members.ts'
 import type { RaftMessage } from '../raft/messages.ts'
 import type { LeaderParts } from '../shared-parts.ts'
 
@@ -99,7 +105,12 @@ export class GroupClock {
     const { leader, clocks, wall } = this.#init
     const now = this.#init.now()
     // A batch reads the clock many times within one step.
-    if (now === this.#updatedAt && this.#doubt === undefined && leader.members === this.#correctedFor) return
+    if (
+      now === this.#updatedAt &&
+      this.#doubt === undefined &&
+      leader.members === this.#correctedFor
+    )
+      return
     this.#updatedAt = now
     const { voters, outgoing, isForming } = leader.members
     // A group with one voter follows the wall clock that most nodes of the cluster agree on.
@@ -129,7 +140,8 @@ export class GroupClock {
     const offset = this.#offset
     if (offset === undefined) this.#doubt ??= this.#beginDoubt(now, MEASURE_MS)
     else if (this.#doubt === undefined) {
-      const hasLeapt = own - now - this.#ownOffset > LEAP_MS && Math.abs(this.#ownOffset - offset) < WRONG_MS
+      const hasLeapt =
+        own - now - this.#ownOffset > LEAP_MS && Math.abs(this.#ownOffset - offset) < WRONG_MS
       const corrected = clamp(offset, this.#bounds(own - now, now - FRESH_MS))
       if (!hasLeapt && Math.abs(corrected - offset) <= LEAP_MS) return this.#adopt(corrected)
       this.#doubt = this.#beginDoubt(now, 0)
@@ -180,8 +192,14 @@ export class GroupClock {
         : undefined
     }
     return {
-      least: reachedByMajority(leader.members, (member) => offsetOf(member, 'heardAt') ?? -Infinity),
-      most: -reachedByMajority(leader.members, (member) => -(offsetOf(member, 'askedAt') ?? Infinity))
+      least: reachedByMajority(
+        leader.members,
+        (member) => offsetOf(member, 'heardAt') ?? -Infinity
+      ),
+      most: -reachedByMajority(
+        leader.members,
+        (member) => -(offsetOf(member, 'askedAt') ?? Infinity)
+      )
     }
   }
 }

@@ -77,7 +77,9 @@ export function stagedFor(
   if (!restored?.born.startsWith(TOKEN_MARK)) return undefined
   const hidden = hiddenKey(key, stranger)
   const version = store.load(hidden)
-  return version !== undefined && tokenOf(version) === restored.born ? { key: hidden, version } : INCOMPLETE
+  return version !== undefined && tokenOf(version) === restored.born
+    ? { key: hidden, version }
+    : INCOMPLETE
 }
 
 function hiddenKey(key: Key, stranger: NodeId | undefined): Key {

@@ -66,7 +66,9 @@ export function* recordsOnDisks(
     if (view === undefined) continue
     const isHere = (key: string): boolean => groupOf(orderedKey(key), views.length) === group
     const names =
-      typeof wanted === 'string' ? namesIn(view, wanted) : new Set(wanted.filter(isHere).map(textKey))
+      typeof wanted === 'string'
+        ? namesIn(view, wanted)
+        : new Set(wanted.filter(isHere).map(textKey))
     for (const name of names) {
       if (name.startsWith(HIDDEN)) continue
       const record = unlessDamaged(() => recordIn(view, name))
@@ -77,13 +79,17 @@ export function* recordsOnDisks(
 }
 
 function* namesIn(view: Readable, prefix: string): Iterable<string> {
-  for (const [key] of view.scan(under(KEYS.object + textKey(prefix)))) yield key.slice(KEYS.object.length)
+  for (const [key] of view.scan(under(KEYS.object + textKey(prefix))))
+    yield key.slice(KEYS.object.length)
 }
 
 /** The earliest timer or end of a lifetime after `since`, in any group on the disk; `since` itself if a send waits. For the test network. */
 export function nextWorkOnDisk(disk: Disk, since: Millis): Millis {
   if (disk.read(GROUP_SET_KEY) === undefined) return Infinity
-  const timers = { ...under(KEYS.timer), after: KEYS.timer + numberKey(Math.max(0, Math.floor(since))) }
+  const timers = {
+    ...under(KEYS.timer),
+    after: KEYS.timer + numberKey(Math.max(0, Math.floor(since)))
+  }
   const times = groupsOn([disk], undefined).views.map((view = EMPTY) => {
     const [[send], [timer]] = [view.scan(under(OUTBOX_KEYS.envelope)), view.scan(timers)]
     return send ? since : timer ? keyNumber(timer[0], KEYS.timer.length) : Infinity
@@ -97,7 +103,8 @@ export function outboxesOnDisks(disks: readonly Disk[], cut?: string) {
   return {
     groups: views.length,
     isAtCut,
-    sends: (group: number, after?: Serial) => pageOfSends(views[group] ?? EMPTY, { actor, group }, after),
+    sends: (group: number, after?: Serial) =>
+      pageOfSends(views[group] ?? EMPTY, { actor, group }, after),
     dead: (group: number, after?: Serial) => pageOfDeadLetters(views[group] ?? EMPTY, true, after),
     received: (key: Key, senders: number) =>
       unlessDamaged(() =>
@@ -111,7 +118,8 @@ export function outboxesOnDisks(disks: readonly Disk[], cut?: string) {
  * It is `lagging` unless a disk has the consistent snapshot, or a majority of its members is there: even the longest log may then lack acknowledged writes.
  */
 export function groupsOnDisk(disks: readonly Disk[], cut?: string) {
-  if (cut === undefined && disks.every((disk) => disk.read(GROUP_SET_KEY) === undefined)) return undefined
+  if (cut === undefined && disks.every((disk) => disk.read(GROUP_SET_KEY) === undefined))
+    return undefined
   const found = { revision: 0, at: 0, missing: [] as number[], lagging: [] as number[] }
   const { views, actor } = groupsOn(disks, cut)
   for (const group of views.keys()) {
@@ -123,7 +131,9 @@ export function groupsOnDisk(disks: readonly Disk[], cut?: string) {
     }
     const { epoch, log } = best
     const view = new View(log)
-    const members = disks.map((disk) => MEMBER.tryDecode(disk.read(groupKeys(group).member))?.member)
+    const members = disks.map(
+      (disk) => MEMBER.tryDecode(disk.read(groupKeys(group).member))?.member
+    )
     const hasMajority =
       !log.isCutShort && isMajority(log.configuration.members, (member) => members.includes(member))
     if (!hasMajority && viewAt(view, cut) === undefined) found.lagging.push(group)
@@ -182,7 +192,9 @@ function longestLog(disks: readonly Disk[], group: number) {
     if (found === undefined) continue
     if (
       best === undefined ||
-      (found.epoch === best.epoch ? isBehind(best.log.last, found.log.last) : found.epoch > best.epoch)
+      (found.epoch === best.epoch
+        ? isBehind(best.log.last, found.log.last)
+        : found.epoch > best.epoch)
     )
       best = found
   }

@@ -53,11 +53,15 @@ const SERVERS: Servers = {
   list: (listing, { store }) => store.list(listing),
   rows: (query, { rowPages }) => rowPages.read(query),
   stage: (query, { store }, stranger) => stage(store, query, stranger) ?? STAGED,
-  step: (query, { cuts }, stranger) => ({ count: Number(cuts.advance(query, stranger !== undefined)) }),
-  sends: ({ cut, afterSerial }, parts) => pageOfSends(stateAt(parts.store, cut), parts, afterSerial),
+  step: (query, { cuts }, stranger) => ({
+    count: Number(cuts.advance(query, stranger !== undefined))
+  }),
+  sends: ({ cut, afterSerial }, parts) =>
+    pageOfSends(stateAt(parts.store, cut), parts, afterSerial),
   received: ({ cut, key, senders }, { store, groups }) =>
     recordedIn(stateAt(store, cut), key, senders, groups),
-  resend: ({ sends }, { outbox, diskFailure }) => diskFailure() ?? outbox.restore(sends) ?? { count: 0 },
+  resend: ({ sends }, { outbox, diskFailure }) =>
+    diskFailure() ?? outbox.restore(sends) ?? { count: 0 },
   cancel(query, { outbox }) {
     const entries = outbox.cancellable(query)
     outbox.cancel(entries, 'an operator has cancelled it; it may have arrived before')
@@ -85,7 +89,9 @@ export function answerOperator<Kind extends OperatorKind>(
   stranger: NodeId | undefined
 ): Result | Failure {
   const answer: object = SERVERS[query.kind](query, parts, stranger)
-  return ('code' in answer ? answer : { kind: QUESTIONS[query.kind].result, ...answer }) as Result | Failure
+  return ('code' in answer ? answer : { kind: QUESTIONS[query.kind].result, ...answer }) as
+    | Result
+    | Failure
 }
 
 const STAGED: RowsPage = { revision: 0, totals: NO_TOTALS, rows: [], isLast: true }

@@ -76,7 +76,8 @@ export class ReceiptRoom {
   admits(address: string | undefined, bytes: number, answerBytes: number): boolean {
     const here = this.bytes + bytes
     const source = sourceOf(address)
-    const heldBefore = (this.#current.bySource.get(source) ?? 0) + (this.#previous.bySource.get(source) ?? 0)
+    const heldBefore =
+      (this.#current.bySource.get(source) ?? 0) + (this.#previous.bySource.get(source) ?? 0)
     const held = address === undefined ? 0 : heldBefore + bytes
     const needed = answerBytes > SMALL_RECEIPT_BYTES ? held : held / 4
     // While no group has more than its part, the node as a whole is within the limit.
@@ -121,7 +122,10 @@ export class ReceiptRoom {
   get #allowedHere(): number {
     const { elsewhere, options } = this.#parts
     const allowed = options.storageBytes
-    return elsewhere(KEYS.receiptBytes).reduce((left, stored) => left - receiptBytesOf(stored), allowed)
+    return elsewhere(KEYS.receiptBytes).reduce(
+      (left, stored) => left - receiptBytesOf(stored),
+      allowed
+    )
   }
 }
 

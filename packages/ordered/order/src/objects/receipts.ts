@@ -64,7 +64,11 @@ const NOT_KEPT: ClientResponse = {
 
 /** Whether a response from `find` means that the request may run again, but must have no effect. */
 export function isNotKept(response: ClientResponse): boolean {
-  return !response.ok && response.failure.code === 'TIMEOUT' && response.failure.details?.answer === 'dropped'
+  return (
+    !response.ok &&
+    response.failure.code === 'TIMEOUT' &&
+    response.failure.details?.answer === 'dropped'
+  )
 }
 
 export const NO_ROOM: Failure = {
@@ -74,9 +78,14 @@ export const NO_ROOM: Failure = {
   details: { retryAfterMs: 10_000 }
 }
 
-export function identify(request: ClientRequest, caller: Caller, attempt: Attempt): IdentifiedRequest {
+export function identify(
+  request: ClientRequest,
+  caller: Caller,
+  attempt: Attempt
+): IdentifiedRequest {
   // A signed write uses no session. Anybody could replay it under another id, and only a receipt under the signed id stops that.
-  const numbered = caller.request === undefined ? numberedOf(caller, attempt.scope, attempt.id) : undefined
+  const numbered =
+    caller.request === undefined ? numberedOf(caller, attempt.scope, attempt.id) : undefined
   // An id that the client's node has made needs no further name, because nobody else can guess its session.
   const isOwn = numbered !== undefined && attempt.scope === caller.id
   const names = isOwn ? [attempt.id] : namesOfAttempt(caller, attempt)
@@ -85,7 +94,11 @@ export function identify(request: ClientRequest, caller: Caller, attempt: Attemp
 }
 
 /** A session belongs to one user and scope, as an id does. A node's own session has the node as its scope, and serves all its users. */
-function numberedOf({ id: origin, user = '' }: Caller, scope: string, id: string): Numbered | undefined {
+function numberedOf(
+  { id: origin, user = '' }: Caller,
+  scope: string,
+  id: string
+): Numbered | undefined {
   const numbered: Mutable<Numbered> | undefined = parseNumbered(id)
   if (numbered === undefined) return undefined
   const signer = scope === origin ? '' : user
@@ -145,7 +158,8 @@ export class Receipts {
       // A damaged page may hide the response to a retry. A first attempt still runs, unless a member with an intact copy takes over.
       // A node's own session would otherwise fail for minutes.
       const { damage } = session
-      if (damage !== undefined && (elapsedMs > 0 || (damage.isLocal && this.#retire()))) throw damage
+      if (damage !== undefined && (elapsedMs > 0 || (damage.isLocal && this.#retire())))
+        throw damage
       // Ordinary receipts matter only if the session has some, or to a retry, which may have one from a release before sessions.
       if (elapsedMs === 0 && !session.hasReceipts) return undefined
     }
@@ -156,7 +170,8 @@ export class Receipts {
   isInTurn({ caller, attempt, after }: IdentifiedRequest): boolean {
     if (after === undefined) return true
     const numbered = numberedOf(caller, attempt.scope, attempt.after as string)
-    if (numbered !== undefined && this.#sessions.get(numbered.session).has(numbered.number)) return true
+    if (numbered !== undefined && this.#sessions.get(numbered.session).has(numbered.number))
+      return true
     return this.#read(nameOfPredecessor(caller, attempt) as string) !== undefined
   }
 
@@ -164,14 +179,21 @@ export class Receipts {
    * Records the response for the next entry, which has to include `changes`. `find` and `isInTurn` know it from now on.
    * @returns whether the response needed a record; undefined if it has no room
    */
-  record(identified: IdentifiedRequest, response: ClientResponse, hasEffect: boolean): boolean | undefined {
+  record(
+    identified: IdentifiedRequest,
+    response: ClientResponse,
+    hasEffect: boolean
+  ): boolean | undefined {
     const { request, caller, attempt, numbered } = identified
     const isRead = request.op !== 'put' && request.op !== 'delete'
     const needsNone = isRead && (attempt.elapsedMs === 0 || isLargeValue(response))
     if (!hasEffect && (needsNone || !isFinal(response))) return false
     this.#enterGeneration()
     this.#oldest ??= this.#generation
-    let answer: Answer = { response, capability: awaitsLateReply(response) ? caller.capability : undefined }
+    let answer: Answer = {
+      response,
+      capability: awaitsLateReply(response) ? caller.capability : undefined
+    }
     let bytes = ANSWER.encode(answer)
     if (!hasEffect && bytes.length > SMALL_RECEIPT_BYTES && !this.#room.isPlenty(bytes.length)) {
       answer = { response: NOT_KEPT, capability: undefined }
@@ -222,7 +244,8 @@ export class Receipts {
     if (!hasExpired) return 0
     const changes: Change[] = []
     const expired = { after: KEYS.receipt, before: KEYS.receipt + numberKey(kept) }
-    for (const [key] of this.#store.view.scan(expired)) if (changes.push([key, null]) === SWEEP_BATCH) break
+    for (const [key] of this.#store.view.scan(expired))
+      if (changes.push([key, null]) === SWEEP_BATCH) break
     this.#store.append(changes)
     if (changes.length < SWEEP_BATCH) this.#oldest = this.#findOldest()
     return changes.length
@@ -259,7 +282,8 @@ export class Receipts {
   }
 
   #findOldest(): number | undefined {
-    for (const [key] of this.#store.view.scan(under(KEYS.receipt))) return keyNumber(key, KEYS.receipt.length)
+    for (const [key] of this.#store.view.scan(under(KEYS.receipt)))
+      return keyNumber(key, KEYS.receipt.length)
     return undefined
   }
 }

@@ -135,7 +135,8 @@ export class RowPages {
   #takeSnapshot(version: Sibling): void {
     const store = this.#store
     const [stalest] = [...this.#snapshots].sort((a, b) => a.readAt - b.readAt)
-    if (stalest !== undefined && this.#snapshots.size === SNAPSHOTS.count) this.#snapshots.delete(stalest)
+    if (stalest !== undefined && this.#snapshots.size === SNAPSHOTS.count)
+      this.#snapshots.delete(stalest)
     const rows = new ChangedAttachments(store.attachmentsOf(version))
     this.#snapshots.add({ version, rows, saved: new Set(), bytes: 0, readAt: store.age })
   }

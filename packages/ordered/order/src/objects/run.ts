@@ -32,7 +32,8 @@ import type { IdentifiedRequest } from './receipts.ts'
 import type { Requester } from './requesters.ts'
 import type { Draft } from './store.ts'
 
-export type EventRequest = ClientRequest | { readonly op: 'tick'; readonly key: Key; readonly on: 'primary' }
+export type EventRequest =
+  ClientRequest | { readonly op: 'tick'; readonly key: Key; readonly on: 'primary' }
 
 /** An event cannot commit yet. No other event of its object runs meanwhile, and its changes will take a log entry of their own. */
 export interface Postponed {
@@ -40,7 +41,8 @@ export interface Postponed {
   until(retry: () => void): void
 }
 
-export type Written = { readonly record: ObjectRecord; readonly dots: readonly Dot[] } | Failure | Postponed
+export type Written =
+  { readonly record: ObjectRecord; readonly dots: readonly Dot[] } | Failure | Postponed
 
 /** One event of an ordered object, as the objects core sees it. It must call `end` exactly once. */
 export interface OrderedEvent {

@@ -14,7 +14,13 @@
 //      term (term.ts) ends before the commit, the client's node asks the next leader.
 //   2. Several calls can add their changes to one log entry, the open entry (open-entry.ts). The store's view does not show those changes yet. So
 //      `store.seal` appends that entry before any other kind of query, any tick and any heartbeat.
-import { type ClientResponse, type Failure, type Millis, type NodeId, withoutSends } from '@halley/model'
+import {
+  type ClientResponse,
+  type Failure,
+  type Millis,
+  type NodeId,
+  withoutSends
+} from '@halley/model'
 import { GroupIndexes, type IndexParts } from '../indexes/group-indexes.ts'
 import { Inbox } from '../outbox/inbox.ts'
 import { Outbox } from '../outbox/outbox.ts'
@@ -91,7 +97,11 @@ export class Service {
         init.touched()
       })
     )
-    this.indexes = new GroupIndexes({ ...init, store: this.#store, hasRoom: () => this.#hasCapacity })
+    this.indexes = new GroupIndexes({
+      ...init,
+      store: this.#store,
+      hasRoom: () => this.#hasCapacity
+    })
     this.#rowPages = new RowPages(this.#store)
     this.#receipts = new Receipts(this.#store, init)
     this.#timers = new Timers(this.#store, (key) =>
@@ -178,7 +188,9 @@ export class Service {
 
   /** Like `isServing`, but it looks at the clocks only if the index has instances with lifetimes. A query asks this of every group. */
   servesIndex(id: string): boolean {
-    return this.indexes.slotOf(id)?.totals.expiring ? this.isServing : this.#term.state === 'leading'
+    return this.indexes.slotOf(id)?.totals.expiring
+      ? this.isServing
+      : this.#term.state === 'leading'
   }
 
   /** Whether the leader serves, and its backlog of uncommitted entries and held responses allows more. */
@@ -190,7 +202,11 @@ export class Service {
   get deadline(): Millis {
     const { deadline } = this.indexes.claims
     if (!this.#hasCapacity || this.#cuts.isPaused) return deadline
-    return Math.min(deadline, this.#init.now() + Math.max(0, this.#timers.dueIn), this.outbox.deadline)
+    return Math.min(
+      deadline,
+      this.#init.now() + Math.max(0, this.#timers.dueIn),
+      this.outbox.deadline
+    )
   }
 
   /**
@@ -227,7 +243,11 @@ export class Service {
     return this.#store.view.read(key)
   }
 
-  ask(query: Exclude<Query, Query<'index'>>, reply: (result: Result) => void, sender: NodeId): void {
+  ask(
+    query: Exclude<Query, Query<'index'>>,
+    reply: (result: Result) => void,
+    sender: NodeId
+  ): void {
     if (!this.isServing) return reply(NOT_HERE)
     const requester = this.#requesters.add(reply)
     if (query.kind === 'request') this.#serveRequest(requester, query)
@@ -240,7 +260,11 @@ export class Service {
     this.#deduplicator.submit(requester, request, caller)
   }
 
-  #serveOther(requester: Requester, query: Exclude<Query, Query<'index' | 'request'>>, sender: NodeId): void {
+  #serveOther(
+    requester: Requester,
+    query: Exclude<Query, Query<'index' | 'request'>>,
+    sender: NodeId
+  ): void {
     this.#store.seal()
     if (query.kind === 'watch') return this.#watches.add(requester, query.key, query.revision)
     if (isRoomQuery(query)) {
@@ -297,7 +321,10 @@ export class Service {
   }
 
   /** Adds the object's pending sends to the response of an `inspect`. */
-  #withOutbox({ key }: EventRequest, response: ClientResponse | undefined): ClientResponse | undefined {
+  #withOutbox(
+    { key }: EventRequest,
+    response: ClientResponse | undefined
+  ): ClientResponse | undefined {
     if (!response?.ok || response.op !== 'inspect') return response
     const outbox = this.outbox.pending.summaryOf(key)
     if (outbox === undefined) return response

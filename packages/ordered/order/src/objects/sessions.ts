@@ -85,7 +85,8 @@ class Session {
   answer(number: number): Uint8Array | undefined {
     const page = this.#pageOf.get(number)
     if (page === undefined) return undefined
-    const answers = page === this.#open ? this.#answers : PAGE.decode(this.#view.read(page.key)).answers
+    const answers =
+      page === this.#open ? this.#answers : PAGE.decode(this.#view.read(page.key)).answers
     for (const [one, answer] of answers) if (one === number) return answer
     return undefined
   }
@@ -106,7 +107,8 @@ class Session {
     const key = this.#open?.key ?? replaced?.key ?? this.#prefix + slotKey(this.#slots)
     const bytes = NUMBER_BYTES + answer.length + (this.#open === undefined ? emptyBytes(key) : 0)
     const growth = bytes - (replaced?.bytes ?? 0)
-    const hasSlot = this.#open !== undefined || replaced !== undefined || this.#slots < SESSION_SLOTS
+    const hasSlot =
+      this.#open !== undefined || replaced !== undefined || this.#slots < SESSION_SLOTS
     if (!hasSlot || this.#bytes + growth > SESSION_BYTES) return 'outgrown'
     if (!isForced && growth > 0 && !room.admits(address, growth, answer.length)) return 'refused'
     if (this.#open === undefined) {

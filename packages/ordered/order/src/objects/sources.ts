@@ -44,7 +44,10 @@ export class Codes {
   /** The changes for an object whose code changes from `before` to `after`. */
   changes(before: Code | undefined, after: Code | undefined): Change[] {
     if (before === after || (before && after && this.idOf(before) === this.idOf(after))) return []
-    return [...(before ? this.#release(this.idOf(before)) : []), ...(after ? this.#retain(after) : [])]
+    return [
+      ...(before ? this.#release(this.idOf(before)) : []),
+      ...(after ? this.#retain(after) : [])
+    ]
   }
 
   #retain(code: Code): Change[] {

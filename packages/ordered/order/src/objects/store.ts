@@ -44,7 +44,14 @@ import { unlessDamaged } from '../disk/layout.ts'
 import type { Listed, Listing, Page, ResultFields } from '../questions.ts'
 import { type EntrySize, sizeOf } from '../raft/entry-size.ts'
 import type { LeaderParts } from '../shared-parts.ts'
-import { type Attaching, attach, attachedBytes, attachmentsIn, garbageMark, nextSweep } from './attached.ts'
+import {
+  type Attaching,
+  attach,
+  attachedBytes,
+  attachmentsIn,
+  garbageMark,
+  nextSweep
+} from './attached.ts'
 import { viewAt } from './consistent-snapshots.ts'
 import { DecodedObjects } from './decoded-objects.ts'
 import {
@@ -282,7 +289,12 @@ export class Store {
    * @param recordedBytes what the call adds to `recorded`
    * @param indexed the most that the call changes in indexes
    */
-  join(draft: Draft | undefined, committed: () => void, recordedBytes: number, indexed?: EntrySize): void {
+  join(
+    draft: Draft | undefined,
+    committed: () => void,
+    recordedBytes: number,
+    indexed?: EntrySize
+  ): void {
     this.#open ??= new OpenEntry()
     const open = this.#open
     if (draft?.after !== undefined) {
@@ -318,7 +330,12 @@ export class Store {
    * @param replaced an object that the draft is going to replace, and whose room it may use already
    * @param indexBytes by how much the draft grows indexes
    */
-  roomFailure(draft: Draft, visitor?: Visitor, replaced?: Sibling, indexBytes = 0): Failure | undefined {
+  roomFailure(
+    draft: Draft,
+    visitor?: Visitor,
+    replaced?: Sibling,
+    indexBytes = 0
+  ): Failure | undefined {
     const own = this.#growthOf(draft)
     const growths =
       indexBytes === 0 ? own : new Map(own).set(KEYS.usage, (own.get(KEYS.usage) ?? 0) + indexBytes)
@@ -337,7 +354,9 @@ export class Store {
 
   /** Like `roomFailure`, for changes that belong to no object. */
   growthFailure(changes: readonly Change[], bytes: number): Failure | undefined {
-    return this.#init.diskFailure(changes, false) ?? this.#limitFailure(new Map([[KEYS.usage, bytes]]))
+    return (
+      this.#init.diskFailure(changes, false) ?? this.#limitFailure(new Map([[KEYS.usage, bytes]]))
+    )
   }
 
   /**
@@ -359,7 +378,8 @@ export class Store {
       // The cached bound (usage-bounds.ts) usually shows that there is room. Only otherwise are the counters of all groups read.
       const free = allowed - usage.of(key, now())
       if (growth <= 0) continue
-      if (growth <= free && (visitor === undefined || visitors.admits(visitor, growth, free))) continue
+      if (growth <= free && (visitor === undefined || visitors.admits(visitor, growth, free)))
+        continue
       const here = countOf(this.view.read(key))
       const before = elsewhere(key).reduce((sum, bytes) => sum + countOf(bytes), here)
       usage.read(key, before, now() + options.heartbeatMs)
@@ -422,7 +442,8 @@ export class Store {
         const { dot, state, writtenAt, code } = version
         const record = withRecords ? this.recordOf(version) : undefined
         const hasRows =
-          withRecords && unlessDamaged(() => hasExportedRows(attachmentsIn(view, version.born))) !== false
+          withRecords &&
+          unlessDamaged(() => hasExportedRows(attachmentsIn(view, version.born))) !== false
         objects.push({
           key: last,
           revision: dot.counter,
@@ -460,7 +481,10 @@ export class Store {
   #objectChange(key: Key, after: Sibling | undefined): Change {
     const name = this.#cache.nameOf(key)
     if (after === undefined) return [name, null]
-    return [name, OBJECT.encode({ codeId: after.code && this.#codes.idOf(after.code), version: after })]
+    return [
+      name,
+      OBJECT.encode({ codeId: after.code && this.#codes.idOf(after.code), version: after })
+    ]
   }
 
   /** What the draft changes besides the object itself. */
@@ -469,13 +493,19 @@ export class Store {
     if (this.#growthOf(draft) === NO_GROWTH && before?.expiresAt === after?.expiresAt) return []
     const changes = [...this.#attachingOf(draft).changes]
     // An object that gets connections, by a join or an import, is marked as a room, so that the next leader finds them.
-    const joins = draft.attached?.some(([name, value]) => value !== null && name[0] === CONNECTIONS_TABLE)
+    const joins = draft.attached?.some(
+      ([name, value]) => value !== null && name[0] === CONNECTIONS_TABLE
+    )
     const isHidden = joins && bareKey(key).startsWith(HIDDEN)
     if ((joins && !isHidden) || (staged && hasConnections(this.attachmentsOf(staged.version))))
       changes.push([roomKey(key), MARK])
     // The key for the staged object's wake time stays. timers.ts drops it when it finds no object.
     if (staged !== undefined) changes.push([KEYS.object + textKey(bareKey(staged.key)), null])
-    if (before && before.born !== after?.born && attachedBytes(this.view, before.born) !== undefined) {
+    if (
+      before &&
+      before.born !== after?.born &&
+      attachedBytes(this.view, before.born) !== undefined
+    ) {
       changes.push(garbageMark(before.born))
       this.#mayHaveGarbage = true
     }
@@ -503,7 +533,8 @@ export class Store {
   /** By how many bytes the draft changes each counter of usage. */
   #growthOf(draft: Draft): ReadonlyMap<string, number> {
     const { before, after, attached, staged } = draft
-    const isSame = before && after && (attached ?? staged) === undefined && isSameSize(before, after)
+    const isSame =
+      before && after && (attached ?? staged) === undefined && isSameSize(before, after)
     return isSame ? NO_GROWTH : this.#measure(draft)
   }
 

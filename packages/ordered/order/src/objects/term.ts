@@ -13,7 +13,10 @@ const HELD_ANSWERS = 2_000
 const UNCOMMITTED_BYTES = 16 * 1024 * 1024
 
 /** Ends an event whose request has to be sent again. No client sees it. */
-export const ELSEWHERE: Failure = { code: 'BUSY', message: 'the event was discarded, and is run again' }
+export const ELSEWHERE: Failure = {
+  code: 'BUSY',
+  message: 'the event was discarded, and is run again'
+}
 
 const DISK_FULL: Failure = {
   code: 'STORAGE_FAILED',

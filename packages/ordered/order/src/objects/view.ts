@@ -10,7 +10,10 @@ export type Readable = Pick<View, 'read' | 'scan'>
 
 export class View {
   readonly #log: Log
-  readonly #unapplied = new SortedChanges<{ readonly index: number; readonly value: Uint8Array | null }>()
+  readonly #unapplied = new SortedChanges<{
+    readonly index: number
+    readonly value: Uint8Array | null
+  }>()
 
   constructor(log: Log) {
     this.#log = log

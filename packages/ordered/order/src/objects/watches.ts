@@ -55,7 +55,8 @@ export class Watches {
     this.#polls.delete(key)
     const presence = store.revisionOf(unlessDamaged(() => store.load(key)))
     const answer = (): void => {
-      for (const requester of watchers) requesters.answer(requester, { kind: 'presence', ...presence })
+      for (const requester of watchers)
+        requesters.answer(requester, { kind: 'presence', ...presence })
     }
     if (store.indexOf(presence.revision) <= leader.commit) answer()
     else leader.afterCommit(answer)

@@ -29,17 +29,26 @@ export class ClientRequests {
   }
 
   /** Returns a function that cancels the request. It gets no response then. */
-  start(request: ClientRequest, given: Caller, done: (response: ClientResponse) => void): () => void {
+  start(
+    request: ClientRequest,
+    given: Caller,
+    done: (response: ClientResponse) => void
+  ): () => void {
     // An emitted call (sent through a room, without waiting for a response) is never retried, so it needs no id.
     const isEmit = given.connection?.event === 'emit'
     const own = isEmit || given.attempt !== undefined ? undefined : this.#ownAttempt(request.key)
     const attempt = isEmit ? undefined : (given.attempt ?? own?.attempt)
-    const caller = attempt === undefined ? given : { ...given, attempt: this.#withLifetime(attempt, request) }
-    const cancel = this.#init.router.ask({ kind: 'request', request, caller }, request.key, (outcome) => {
-      own?.finish?.()
-      if ('code' in outcome && !isEmit) this.#init.counts.add('orderedRefusals')
-      done('response' in outcome ? outcome.response : { ok: false, failure: failureOf(outcome) })
-    })
+    const caller =
+      attempt === undefined ? given : { ...given, attempt: this.#withLifetime(attempt, request) }
+    const cancel = this.#init.router.ask(
+      { kind: 'request', request, caller },
+      request.key,
+      (outcome) => {
+        own?.finish?.()
+        if ('code' in outcome && !isEmit) this.#init.counts.add('orderedRefusals')
+        done('response' in outcome ? outcome.response : { ok: false, failure: failureOf(outcome) })
+      }
+    )
     return () => {
       cancel()
       own?.finish?.()
@@ -49,7 +58,8 @@ export class ClientRequests {
   #ownAttempt(key: Key): { readonly attempt: Attempt; readonly finish?: () => void } {
     const { self: scope, boot } = this.#init
     const groups = this.#init.groups()
-    if (groups === undefined) return { attempt: { id: `${boot} ${this.#count++}`, scope, elapsedMs: 0 } }
+    if (groups === undefined)
+      return { attempt: { id: `${boot} ${this.#count++}`, scope, elapsedMs: 0 } }
     const session = this.#sessionOf(groupOf(key, groups))
     const { id, number } = session.begin()
     return { attempt: { id, scope, elapsedMs: 0 }, finish: () => session.finish(number) }

@@ -150,7 +150,9 @@ export class Router {
     }
     route.pending.set(pending.number, pending)
     this.#send(pending)
-    this.#checkBy(route.via === undefined ? route.findAt : now() + (isLongPoll(query) ? IDLE_MS : SILENCE_MS))
+    this.#checkBy(
+      route.via === undefined ? route.findAt : now() + (isLongPoll(query) ? IDLE_MS : SILENCE_MS)
+    )
     return () => this.#cancel(pending)
   }
 
@@ -193,7 +195,8 @@ export class Router {
     ]
     const ask = (candidates: readonly NodeId[]): NodeId[] => {
       const nodes = [...new Set(candidates)]
-      for (const node of nodes) send(node, { type: 'find', group, epoch: route.epoch, creates, stray })
+      for (const node of nodes)
+        send(node, { type: 'find', group, epoch: route.epoch, creates, stray })
       return nodes
     }
     // A lookup may take seconds if a node has just failed.
@@ -223,7 +226,8 @@ export class Router {
     if (route.members.includes(from)) route.seenAt.set(from, now)
     if (term < route.term) return
     const voters = allVoters(members).map(nodeOf)
-    if (voters.length > 0) route.members = leader === undefined ? voters : [...new Set([leader, ...voters])]
+    if (voters.length > 0)
+      route.members = leader === undefined ? voters : [...new Set([leader, ...voters])]
     if (leading?.isServing) return this.led(group, epoch, term, from)
     // The sender does not serve. Three cases: it knows no other leader, it is this node's relay already, or it could become the relay.
     if (leader === undefined || leader === from) {
@@ -247,7 +251,8 @@ export class Router {
     for (const [one, at] of answeredAt)
       if (now - at > 2 * SILENCE_MS || !isVoter(route.voters, one)) answeredAt.delete(one)
     const isReached = (voter: MemberId): boolean =>
-      answeredAt.has(voter) || ['current', 'behind'].includes(leading?.states[voters.indexOf(voter)] ?? '')
+      answeredAt.has(voter) ||
+      ['current', 'behind'].includes(leading?.states[voters.indexOf(voter)] ?? '')
     if (!members.isForming && isMajority(route.voters, isReached)) route.majorityAt = now
   }
 
@@ -328,7 +333,8 @@ export class Router {
     for (const pending of [...route.pending.values()]) {
       const { query, since, sentTo, sentAt, ids } = pending
       const isWatch = isLongPoll(query)
-      const isOverdue = route.heardAt > sentAt && now - sentAt >= backoffMs(ids.length - 1, RESEND_MS)
+      const isOverdue =
+        route.heardAt > sentAt && now - sentAt >= backoffMs(ids.length - 1, RESEND_MS)
       if (now - since >= this.#timeoutMs(query) && !this.#isExtended(pending))
         this.#end(pending, this.#failure(pending))
       else if (sentTo === undefined) this.#send(pending)
@@ -338,11 +344,16 @@ export class Router {
     if (route.pending.size === 0) return
     const hasRequests = Number.isFinite(oldest)
     // The leader's silence counts from the oldest request at the earliest. Long polls are answered rarely, so they allow a longer one.
-    const silence = now - (hasRequests ? Math.max(oldest, route.heardAt) : route.heardAt + 2 * IDLE_MS)
+    const silence =
+      now - (hasRequests ? Math.max(oldest, route.heardAt) : route.heardAt + 2 * IDLE_MS)
     if (route.via !== undefined && (silence < SILENCE_MS || isDelayed))
       return this.#checkBy(now + (hasRequests ? FIND_MS.longest : IDLE_MS))
     const { relay } = route
-    if (relay !== undefined && now - relay.at < 2 * SILENCE_MS && relay.at - relay.since >= DETOUR_MS) {
+    if (
+      relay !== undefined &&
+      now - relay.at < 2 * SILENCE_MS &&
+      relay.at - relay.since >= DETOUR_MS
+    ) {
       route.isDirect = false
       route.relay = undefined
       this.#use(route, relay.node, false)
@@ -361,8 +372,10 @@ export class Router {
    */
   #seekLeader({ group, epoch, members, voters, answeredAt, findMs }: Route): void {
     const { now, send } = this.#init
-    const hasAnswered = (voter: MemberId): boolean => now() - (answeredAt.get(voter) ?? 0) < 2 * SILENCE_MS
-    const knowsWhomToAsk = members.length > 0 && (findMs < FIND_MS.longest || isMajority(voters, hasAnswered))
+    const hasAnswered = (voter: MemberId): boolean =>
+      now() - (answeredAt.get(voter) ?? 0) < 2 * SILENCE_MS
+    const knowsWhomToAsk =
+      members.length > 0 && (findMs < FIND_MS.longest || isMajority(voters, hasAnswered))
     if (!knowsWhomToAsk) return this.find(group, { creates: true })
     for (const node of members) send(node, { type: 'find', group, epoch, creates: true })
   }
@@ -397,7 +410,8 @@ export class Router {
     route.via = via
     route.heardAt = this.#init.now()
     for (const pending of [...route.pending.values()])
-      if (route.pending.has(pending.number) && (isNewTerm || pending.sentTo !== via)) this.#send(pending)
+      if (route.pending.has(pending.number) && (isNewTerm || pending.sentTo !== via))
+        this.#send(pending)
   }
 
   #lose(route: Route): void {
@@ -422,7 +436,14 @@ export class Router {
     if (via === undefined) return
     if (pending.inDoubt > 0 && isEmit(pending.query)) return this.#end(pending, OUTCOME_UNKNOWN)
     const id = this.#nextId++
-    send(via, { type: 'ask', group, epoch, origin: self, id, query: this.#withElapsedTime(pending) })
+    send(via, {
+      type: 'ask',
+      group,
+      epoch,
+      origin: self,
+      id,
+      query: this.#withElapsedTime(pending)
+    })
     pending.ids = pending.ids.length === 0 ? [id] : [...pending.ids, id]
     pending.inDoubt++
     pending.sentTo = via
@@ -432,7 +453,8 @@ export class Router {
 
   /** A request that may have been carried out before says so, as a client's retry does. */
   #withElapsedTime({ query, inDoubt, since }: Pending): Query {
-    if (query.kind !== 'request' || inDoubt === 0 || query.caller.attempt === undefined) return query
+    if (query.kind !== 'request' || inDoubt === 0 || query.caller.attempt === undefined)
+      return query
     const { attempt } = query.caller
     const elapsedMs = Math.min(
       Number.MAX_SAFE_INTEGER,
@@ -457,7 +479,8 @@ export class Router {
     const { query, route, inDoubt, refusal, since, extendedAt = Number.POSITIVE_INFINITY } = pending
     const { groupSet, missing, options, now } = this.#init
     // Only clients' requests get this failure. An export would take STORAGE_FAILED to mean that one object is damaged, and continue without it.
-    if (query.kind === 'request' && this.#isDiskAtFault(pending)) return withOutcome(UNWRITABLE, inDoubt > 0)
+    if (query.kind === 'request' && this.#isDiskAtFault(pending))
+      return withOutcome(UNWRITABLE, inDoubt > 0)
     if (groupSet() === undefined) return this.#isTooLonely ? ALONE : unfounded(missing())
     // A leader takes an election timeout to notice that a member is gone, so earlier signs of a majority prove nothing.
     const hasMajority =
@@ -533,7 +556,10 @@ export class Router {
 export function failureOf(outcome: Outcome): Failure {
   if ('code' in outcome) return outcome
   if (outcome.kind === 'response' && !outcome.response.ok) return outcome.response.failure
-  return { code: 'TIMEOUT', message: `the leader gave the answer to another question (${outcome.kind})` }
+  return {
+    code: 'TIMEOUT',
+    message: `the leader gave the answer to another question (${outcome.kind})`
+  }
 }
 
 const ALONE: Failure = {

@@ -177,7 +177,8 @@ function isSettled({ answers }: Poll): boolean {
       status?.leading?.isFresh === true &&
       allVoters(status.members).every(
         (member, at) =>
-          status.leading?.states[at] !== 'current' || answers.get(nodeOf(member))?.status?.member === member
+          status.leading?.states[at] !== 'current' ||
+          answers.get(nodeOf(member))?.status?.member === member
       )
   )
 }
@@ -198,7 +199,9 @@ function reportsOf({ answers }: Poll): Report[] {
  * (../groups/witnesses.ts). A recovery at a node that no member names would split the group for good.
  */
 function isFollowed(node: NodeId, reports: readonly Report[]): boolean {
-  const members = reports.filter((other) => other.node !== node && other.status.member !== undefined)
+  const members = reports.filter(
+    (other) => other.node !== node && other.status.member !== undefined
+  )
   const voters = members.flatMap(({ status }) => allVoters(status.members))
   return voters.length === 0 || voters.some((voter) => nodeOf(voter) === node)
 }
@@ -212,7 +215,10 @@ function isBlank({ epoch, status }: Report): boolean {
  * The log that a recovery continues from. Without one, a named node begins the group empty, and the operator is warned. Blank logs that nobody would
  * follow count as none.
  */
-function survivorOf(reports: readonly Report[], isTrusted: (node: NodeId) => boolean): Report | undefined {
+function survivorOf(
+  reports: readonly Report[],
+  isTrusted: (node: NodeId) => boolean
+): Report | undefined {
   const followed = reports.find(({ node }) => isTrusted(node) || isFollowed(node, reports))
   const chosen = followed ?? (reports.every(isBlank) ? undefined : reports[0])
   return chosen?.status.last.index === 0 ? undefined : chosen
@@ -225,8 +231,9 @@ function viewOf(group: number, poll: Poll, { isTrusted }: StatusPollInit): Group
   if (best === undefined) return { group, state: 'lost', members: [], revision: 0, era: 0 }
   const { leading } = best.status
   // Without a leader, the list of members comes from a node that is still in the group. A former member may have a longer log, but has no vote.
-  const { members } = (leading ? best : (reports.find(({ status }) => status.member !== undefined) ?? best))
-    .status
+  const { members } = (
+    leading ? best : (reports.find(({ status }) => status.member !== undefined) ?? best)
+  ).status
   const survivor = leading ? best : survivorOf(reports, isTrusted)
   const stateOf = (member: string): MemberState => {
     const known = leading && (leading.states[allVoters(members).indexOf(member)] ?? 'silent')
@@ -242,7 +249,13 @@ function viewOf(group: number, poll: Poll, { isTrusted }: StatusPollInit): Group
       : best.node
   const hasMajority = isMajority(members, (member) => stateOf(member) === 'current')
   const state =
-    leader !== undefined ? (members.isForming ? 'forming' : 'serving') : hasMajority ? 'electing' : 'lost'
+    leader !== undefined
+      ? members.isForming
+        ? 'forming'
+        : 'serving'
+      : hasMajority
+        ? 'electing'
+        : 'lost'
   return {
     group,
     state,

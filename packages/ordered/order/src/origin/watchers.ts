@@ -47,7 +47,8 @@ export class Watches {
   /** `settled` if the leader has a change that the watcher has not seen, or if the leader is unreachable. */
   changeSince(key: Key, { context, versions }: SeenRevision): 'none' | 'settled' {
     const known = this.#keys.get(key)?.known
-    if (known === undefined || known === 'unreachable') return known === undefined ? 'none' : 'settled'
+    if (known === undefined || known === 'unreachable')
+      return known === undefined ? 'none' : 'settled'
     const isLater = known.revision > (context[this.#init.groupSet()?.id ?? ''] ?? 0)
     return isLater && (known.exists || versions !== 0) ? 'settled' : 'none'
   }

@@ -74,7 +74,10 @@ export class DeadLetters {
     const { view } = this.#parts.store
     const head = view.read(OUTBOX_KEYS.deadHead + serial)
     return (
-      head && { ...DEAD_HEAD.decode(head), ...DEAD_BODY.decode(view.read(OUTBOX_KEYS.deadBody + serial)) }
+      head && {
+        ...DEAD_HEAD.decode(head),
+        ...DEAD_BODY.decode(view.read(OUTBOX_KEYS.deadBody + serial))
+      }
     )
   }
 
@@ -125,7 +128,8 @@ export class DeadLetters {
   /** Removes the letters that are damaged or have expired. */
   sweep(): void {
     const { store } = this.#parts
-    if (this.#damaged.length > 0) store.append(this.#damaged.splice(0, SWEEP.letters).flatMap(removal))
+    if (this.#damaged.length > 0)
+      store.append(this.#damaged.splice(0, SWEEP.letters).flatMap(removal))
     if (this.#byId.size === 0 || store.time < this.#sweepAt) return
     this.#sweepAt = store.time + SWEEP.everyMs
     const before = store.time - KEPT_MS
@@ -135,7 +139,9 @@ export class DeadLetters {
   #removeAll(isMeant: (letter: Indexed) => boolean): void {
     const letters = [...this.#byId.values().filter(isMeant)]
     while (letters.length > 0)
-      this.#parts.store.append(letters.splice(0, SWEEP.letters).flatMap((letter) => this.#remove(letter)))
+      this.#parts.store.append(
+        letters.splice(0, SWEEP.letters).flatMap((letter) => this.#remove(letter))
+      )
   }
 
   #enter(serial: Serial, { id, envelope, failedAt }: ReturnType<typeof DEAD_HEAD.decode>): Indexed {
@@ -143,7 +149,10 @@ export class DeadLetters {
     const queue = kind === 'webhook' ? `to ${envelope.to}` : kind
     const bytes = envelope.bytes + HEAD_BYTES
     const letter = { serial, id, from: envelope.from, kind, queue, failedAt, bytes } as const
-    const own = this.#queues.getOrInsertComputed(queue, () => ({ letters: new Set<Indexed>(), bytes: 0 }))
+    const own = this.#queues.getOrInsertComputed(queue, () => ({
+      letters: new Set<Indexed>(),
+      bytes: 0
+    }))
     own.letters.add(letter)
     own.bytes += bytes
     this.#byId.set(letter.id, letter)
@@ -178,7 +187,11 @@ function removal(serial: Serial): Change[] {
 }
 
 /** A page of the dead letters in a leader's state or on a disk. Without `withContent`, each letter has empty content and no answer. */
-export function pageOfDeadLetters(view: Readable, withContent: boolean, after: Serial = ''): DeadLettersPage {
+export function pageOfDeadLetters(
+  view: Readable,
+  withContent: boolean,
+  after: Serial = ''
+): DeadLettersPage {
   const letters: DeadLettersPage['letters'][number][] = []
   let [seen, bytes, last] = [0, 0, after]
   const span = { ...under(OUTBOX_KEYS.deadHead), after: OUTBOX_KEYS.deadHead + after }

@@ -66,7 +66,10 @@ export class Exchange {
     this.#stopClock = later(timeoutMs, () => {
       const what = this.#body === undefined ? 'gave no response' : 'did not finish its response'
       this.#fail(
-        sendError('TIMEOUT', `the destination ${request.destination} ${what} within ${timeoutMs} ms`)
+        sendError(
+          'TIMEOUT',
+          `the destination ${request.destination} ${what} within ${timeoutMs} ms`
+        )
       )
     })
   }
@@ -85,7 +88,8 @@ export class Exchange {
   }
 
   #take(event: ResponseEvent): void {
-    if ('problem' in event) return this.#fail(sendError('FETCH_FAILED', event.problem), event.isFinal)
+    if ('problem' in event)
+      return this.#fail(sendError('FETCH_FAILED', event.problem), event.isFinal)
     if ('isEnd' in event) return this.#finish({})
     if ('head' in event) {
       if (!this.#init.accepts(event.head)) return
@@ -128,14 +132,19 @@ export class Exchange {
   #deliver(): void {
     const most = this.#body?.isStream ? PART_BYTES : BODY_BYTES
     let [count, bytes] = [0, 0]
-    while (count < this.#chunks.length && bytes < most) bytes += (this.#chunks[count++] as Uint8Array).length
+    while (count < this.#chunks.length && bytes < most)
+      bytes += (this.#chunks[count++] as Uint8Array).length
     const body = new Uint8Array(Buffer.concat(this.#chunks.splice(0, count)))
     const end = this.#chunks.length === 0 ? this.#end : undefined
     const head = this.#head
     this.#head = this.#stopGathering = undefined
     this.#isHeld = true
     this.#parts++
-    this.#init.deliver({ ...(head && { head }), ...(bytes > 0 && { body }), ...(end ?? { more: true }) })
+    this.#init.deliver({
+      ...(head && { head }),
+      ...(bytes > 0 && { body }),
+      ...(end ?? { more: true })
+    })
   }
 }
 
@@ -143,5 +152,8 @@ export class Exchange {
 function treatmentOf({ headers }: ResponseHead): { limit: number; isStream: boolean } {
   const type = headerOf(headers, 'content-type') ?? ''
   if (EVENTS.test(type)) return { limit: STREAM_BYTES, isStream: true }
-  return { limit: BODY_BYTES, isStream: !JSON_TYPE.test(type) && !headerOf(headers, 'content-length') }
+  return {
+    limit: BODY_BYTES,
+    isStream: !JSON_TYPE.test(type) && !headerOf(headers, 'content-length')
+  }
 }

@@ -69,7 +69,9 @@ export type Serial = string
 const SERIAL_DIGITS = 14
 
 export function serialOf(index: number, position: number): Serial {
-  return index.toString(16).padStart(SERIAL_DIGITS - 2, '0') + position.toString(16).padStart(2, '0')
+  return (
+    index.toString(16).padStart(SERIAL_DIGITS - 2, '0') + position.toString(16).padStart(2, '0')
+  )
 }
 
 /** What the leader keeps in memory of a send. */
@@ -137,7 +139,10 @@ const ERROR_CHARACTERS = 500
 
 /** The error, short enough to be stored. */
 export function sendError(code: string, message: string): SendError {
-  return { code: code.slice(0, CODE_CHARACTERS), message: message.slice(0, ERROR_CHARACTERS).toWellFormed() }
+  return {
+    code: code.slice(0, CODE_CHARACTERS),
+    message: message.slice(0, ERROR_CHARACTERS).toWellFormed()
+  }
 }
 
 const ERROR: Codec<SendError> = struct({
@@ -180,7 +185,10 @@ export const NAME = stored<Codec<SendName>>({
     const fields = { id: SEND_ID.read(from, 'id') }
     const hasFields = fields.id === ''
     if (hasFields) NAME_FIELDS.read(from, fields)
-    const name = { ...fields, ...fromLegacySendId(hasFields ? SEND_ID.read(from, 'id') : fields.id) }
+    const name = {
+      ...fields,
+      ...fromLegacySendId(hasFields ? SEND_ID.read(from, 'id') : fields.id)
+    }
     if (name.id === '') throw new WireError('the id is empty')
     return name
   }

@@ -145,7 +145,9 @@ export class Inbox {
   ): Answer | undefined {
     const { store, groups } = this.#parts
     if (groups <= NARROW_GROUPS || received.length > 0 || floor !== '') return undefined
-    const shared = unlessDamaged(() => recordedIn(store.view, key, group % NARROW_GROUPS, NARROW_GROUPS))
+    const shared = unlessDamaged(() =>
+      recordedIn(store.view, key, group % NARROW_GROUPS, NARROW_GROUPS)
+    )
     return shared?.received.find(([one]) => one === serial)?.[1]
   }
 
@@ -189,13 +191,17 @@ export class Inbox {
           const value = response.op === 'get' ? response.replies[0]?.value : undefined
           // A workflow's reads travel as messages too, but do not count as traffic between classes (traffic.ts).
           const isRead = letter.method.startsWith(RUN_CALL) && !hasSent && !hasChanged
-          const count = instance.instance && !isRead ? counted(store.view, letter, className as string) : []
+          const count =
+            instance.instance && !isRead ? counted(store.view, letter, className as string) : []
           return [...record({ value, hasSent }), ...count]
         }
         obstacle = response.failure
         if (isTransientFailure(obstacle)) return []
         const error = errorOf(obstacle.code === 'NOT_FOUND' ? (noClass ?? obstacle) : obstacle)
-        return record({ error, value: letter.method.startsWith(RUN_CALL) ? placeOf(obstacle) : undefined })
+        return record({
+          error,
+          value: letter.method.startsWith(RUN_CALL) ? placeOf(obstacle) : undefined
+        })
       },
       ended: () => (answers.length > before ? this.#continue(batch) : batch.done(obstacle))
     })
@@ -243,7 +249,10 @@ const WAITING = 4
 
 const REPEATED = sendError('BUSY', 'an earlier attempt is still running')
 
-const RETIRING: Failure = { code: 'NO_MAJORITY', message: "the receiver's group is changing its leader" }
+const RETIRING: Failure = {
+  code: 'NO_MAJORITY',
+  message: "the receiver's group is changing its leader"
+}
 
 /** Stands in for an answer that is no longer recorded. A valid leader asks for one only after a forced recovery, or damage at all members. */
 const FORGOTTEN: Answer = {
@@ -259,7 +268,8 @@ const NARROW_GROUPS = 256
 function keyOf(table: 'inbox' | 'floor', group: number, groups: number): string {
   if (groups <= NARROW_GROUPS) return OUTBOX_KEYS[table] + String.fromCharCode(group)
   return (
-    OUTBOX_KEYS[table === 'inbox' ? 'wideInbox' : 'wideFloor'] + String.fromCharCode(group >> 8, group & 255)
+    OUTBOX_KEYS[table === 'inbox' ? 'wideInbox' : 'wideFloor'] +
+    String.fromCharCode(group >> 8, group & 255)
   )
 }
 
@@ -273,7 +283,9 @@ function floorIn(view: Readable, group: number, groups: number): Serial {
   return bytes === undefined ? '' : SERIAL.decode(bytes)
 }
 
-function split(found: ClassResult | undefined): [instance: { instance?: InstanceTerms }, noClass?: Failure] {
+function split(
+  found: ClassResult | undefined
+): [instance: { instance?: InstanceTerms }, noClass?: Failure] {
   if (found === undefined || 'answer' in found) return [{}]
   return 'code' in found ? [{}, found] : [{ instance: { ...found, mode: 'call' } }]
 }
@@ -281,7 +293,12 @@ function split(found: ClassResult | undefined): [instance: { instance?: Instance
 /** The argument of onMessage. */
 function argumentOf({ from, isInstance, method, args }: Letter): Uint8Array | Failure {
   try {
-    const message = { from, class: classOfSender(from, isInstance), method, args: decodeBoxed(args) }
+    const message = {
+      from,
+      class: classOfSender(from, isInstance),
+      method,
+      args: decodeBoxed(args)
+    }
     return encodeValue(message, 'the message', PLAIN_VALUE_BYTES)
   } catch (error) {
     if (!(error instanceof ModelError)) throw error
@@ -291,5 +308,7 @@ function argumentOf({ from, isInstance, method, args }: Letter): Uint8Array | Fa
 
 /** Where the author's code has failed, such as `account.ts:4:20`, for the workflow that has called it. */
 function placeOf({ details: { file, line, column } = {} }: Failure): Answer['value'] {
-  return file === undefined ? undefined : encodeValue(`${file}:${line}:${column}`.slice(-200).toWellFormed())
+  return file === undefined
+    ? undefined
+    : encodeValue(`${file}:${line}:${column}`.slice(-200).toWellFormed())
 }

@@ -48,7 +48,8 @@ export class Lanes<T> {
       if (lanes.size > 0) this.#ready.set(tenant, lanes)
       this.#held.add(tenant, 1)
       const items = this.#lanes.get(lane) as Set<T>
-      const resume = (): void => void (items.size === 0 ? this.#lanes.delete(lane) : this.#wait(tenant, lane))
+      const resume = (): void =>
+        void (items.size === 0 ? this.#lanes.delete(lane) : this.#wait(tenant, lane))
       this.#serve(items, (pauseMs) => {
         this.#held.add(tenant, -1)
         if (pauseMs > 0) this.#later(pauseMs, resume)

@@ -69,7 +69,14 @@ import {
 import { Lanes, type Serve } from './lanes.ts'
 import { errorOf, isTransientFailure, type OutboxParts } from './parts.ts'
 import { type Entry, Pending, removal, senderOf } from './pending.ts'
-import { attemptsAt, BACKOFF, isTransient, jitteredBackoffMs, judge, REQUEST_PAUSE_MS } from './retries.ts'
+import {
+  attemptsAt,
+  BACKOFF,
+  isTransient,
+  jitteredBackoffMs,
+  judge,
+  REQUEST_PAUSE_MS
+} from './retries.ts'
 import type { WebhookResult } from './transport.ts'
 
 type Done = Parameters<Serve<Entry>>[1]
@@ -152,7 +159,9 @@ export class Outbox {
 
   /** Stores the sends of an event. `committed` has to be called when its entry is committed. */
   add(key: Key, born: string, sending: Sending): { changes: Change[]; committed(): void } {
-    const aborted = sending.sends.flatMap((send) => (send.isAbort ? this.#abort(key, born, send) : []))
+    const aborted = sending.sends.flatMap((send) =>
+      send.isAbort ? this.#abort(key, born, send) : []
+    )
     const sends = sending.sends.filter(({ isAbort }) => !isAbort)
     const { entries, changes } = this.pending.add(key, born, { ...sending, sends })
     const committed = (): void => {
@@ -184,7 +193,9 @@ export class Outbox {
     const borns = this.#bornsOf(sends)
     const known = this.pending.idsFrom(sends)
     const added = sends.flatMap((send, at) =>
-      known.has(send.id) ? [] : this.pending.restore(send, borns[at] as string, this.pending.nextSerial(at))
+      known.has(send.id)
+        ? []
+        : this.pending.restore(send, borns[at] as string, this.pending.nextSerial(at))
     )
     store.append(added.flatMap(({ changes }) => changes))
     this.#enqueueAfterCommit(added.map(({ entry }) => entry))
@@ -200,7 +211,9 @@ export class Outbox {
       const changes = part.flatMap((letter, position) => {
         const envelope = { ...letter.envelope, born: borns[position] as string }
         const kept = { ...letter, envelope, failedAt: Math.min(letter.failedAt, store.time) }
-        return this.dead.has(letter.id) ? [] : this.dead.keep(this.pending.nextSerial(position), kept)
+        return this.dead.has(letter.id)
+          ? []
+          : this.dead.keep(this.pending.nextSerial(position), kept)
       })
       store.append(changes)
     }
@@ -208,7 +221,9 @@ export class Outbox {
 
   /** The `born` of each sender. Call this before taking serial numbers, because loading an expired sender appends an entry. */
   #bornsOf(sends: readonly SavedSend[]): string[] {
-    return sends.map(({ envelope }) => this.#parts.store.load(orderedKey(envelope.from))?.born ?? '')
+    return sends.map(
+      ({ envelope }) => this.#parts.store.load(orderedKey(envelope.from))?.born ?? ''
+    )
   }
 
   /**
@@ -232,12 +247,17 @@ export class Outbox {
     let bytes = 0
     for (const [position, letter] of letters.entries()) {
       const serial = this.pending.nextSerial(position)
-      const isRenamed = withNewIds && letter.envelope.kind === 'webhook' && letter.answer === undefined
+      const isRenamed =
+        withNewIds && letter.envelope.kind === 'webhook' && letter.answer === undefined
       const id = isRenamed ? pending.newId(serial) : letter.id
       const envelope = { ...letter.envelope, sentAt: store.time, attempts: 0, error: undefined }
       const added = pending.restore({ ...letter, envelope, id }, envelope.born, serial)
       entries.push(added.entry)
-      changes.push(...dead.remove(letter.serial), ...pending.forgetFailure(letter.serial), ...added.changes)
+      changes.push(
+        ...dead.remove(letter.serial),
+        ...pending.forgetFailure(letter.serial),
+        ...added.changes
+      )
       bytes += envelope.bytes
       if (bytes < PAGE_BYTES && letter !== letters.at(-1)) continue
       store.append(changes.splice(0))
@@ -277,7 +297,8 @@ export class Outbox {
     return pending.of(key).filter((entry) => {
       const { kind, isAnswered, attempts } = entry.envelope
       if (id !== undefined && pending.idOf(entry) !== id) return false
-      if (isAnswered) return attempts > 0 && pending.answerOf(entry).error?.code !== 'SEND_CANCELLED'
+      if (isAnswered)
+        return attempts > 0 && pending.answerOf(entry).error?.code !== 'SEND_CANCELLED'
       return kind !== 'message' || withMessages
     })
   }
@@ -295,7 +316,10 @@ export class Outbox {
           return [...failure, ...this.pending.remove(entry)]
         const detached = this.pending.detach(entry)
         answered.push(detached)
-        return [...failure, ...this.pending.answer(detached, answer, allowance - lent(entry.envelope))]
+        return [
+          ...failure,
+          ...this.pending.answer(detached, answer, allowance - lent(entry.envelope))
+        ]
       })
       this.#parts.store.append(changes)
       this.#enqueueAfterCommit(answered)
@@ -316,7 +340,8 @@ export class Outbox {
   #enqueue(entry: Entry): void {
     const { kind, to, from, isAnswered } = entry.envelope
     if (entry.isRemoved) return
-    if (isAnswered || entry.part !== undefined) this.#pool('answers', this.#runAnswer).add(from, entry)
+    if (isAnswered || entry.part !== undefined)
+      this.#pool('answers', this.#runAnswer).add(from, entry)
     else if (kind === 'request') {
       // Code can name any number of URL origins, so all that belong to no destination share one pool.
       const urls = [...(this.#parts.options.destinationUrls?.values() ?? [])]
@@ -332,7 +357,10 @@ export class Outbox {
       pool.add(entry.serial, entry, senderOf(entry.envelope))
     } else {
       this.#unanswered.add(entry)
-      this.#pool(`group ${groupOf(orderedKey(to), this.#parts.groups)}`, this.#deliver).add(to, entry)
+      this.#pool(`group ${groupOf(orderedKey(to), this.#parts.groups)}`, this.#deliver).add(
+        to,
+        entry
+      )
     }
   }
 
@@ -355,11 +383,19 @@ export class Outbox {
     for (const entry of lane) {
       if (entry.isRemoved) continue
       const args = this.#read(() => this.pending.contentOf(entry))?.content
-      if (args === undefined && letters.length === 0) return this.#settle(lane, [[entry, LOST]], done)
+      if (args === undefined && letters.length === 0)
+        return this.#settle(lane, [[entry, LOST]], done)
       if (args === undefined) break
       const { from, isInstance, method } = entry.envelope
       entries.push(entry)
-      letters.push({ serial: entry.serial, from, isInstance, method, allowance: lent(entry.envelope), args })
+      letters.push({
+        serial: entry.serial,
+        from,
+        isInstance,
+        method,
+        allowance: lent(entry.envelope),
+        args
+      })
       bytes += args.length
       if (letters.length === LETTERS || bytes >= SEND_BYTES) break
     }
@@ -371,7 +407,8 @@ export class Outbox {
         // The receiver's group may have marked a consistent snapshot before it ran the messages. Its answers are fetched again after the
         // pause.
         if (this.#parts.isPaused() || first(lane).isRemoved) return done(0)
-        const { answers, obstacle } = 'code' in result ? { answers: [], obstacle: errorOf(result) } : result
+        const { answers, obstacle } =
+          'code' in result ? { answers: [], obstacle: errorOf(result) } : result
         const settled = answers
           .slice(0, entries.length)
           .map((answer, at) => [entries[at] as Entry, answer] as const)
@@ -396,11 +433,16 @@ export class Outbox {
     let isLingering = false
     const done = (): void => (isLingering ? void this.#lingering-- : free(0))
     const { from, isInstance, to: destination, method, maxAttempts } = entry.envelope
-    const request = this.#read(() => decoded(this.pending.contentOf(entry).content) as WebhookContent)
+    const request = this.#read(
+      () => decoded(this.pending.contentOf(entry).content) as WebhookContent
+    )
     if (request === undefined) return this.#settle(lane, [[entry, LOST]], done)
     const ended = (result: WebhookResult): void => {
       if (entry.isRemoved) return done()
-      const isRecentConflict = this.#noteConflict(entry, 'status' in result ? result.status : undefined)
+      const isRecentConflict = this.#noteConflict(
+        entry,
+        'status' in result ? result.status : undefined
+      )
       const { answer, retryInMs } = judge(result, isRepetition(entry) && isRecentConflict)
       const isLast = !isRecentConflict && attemptNumber(entry) >= maxAttempts
       if (retryInMs === undefined || isLast) return this.#settle(lane, [[entry, answer]], done)
@@ -450,10 +492,13 @@ export class Outbox {
     const entry = first(lane)
     lane.delete(entry)
     const { from, isInstance, to, method } = entry.envelope
-    const content = this.#read(() => requestContentOf(decoded(this.pending.contentOf(entry).content)))
+    const content = this.#read(() =>
+      requestContentOf(decoded(this.pending.contentOf(entry).content))
+    )
     if (content === undefined) return this.#settle(lane, [[entry, LOST]], free)
     const sender = classOfSender(from, isInstance)
-    const found = sender && route(content.url, options.destinationUrls, options.destinations, sender)
+    const found =
+      sender && route(content.url, options.destinationUrls, options.destinations, sender)
     if (!found && this.#parts.refused('DESTINATION_UNKNOWN')) {
       // The request is left to the next leader, and tried again here if the handover fails.
       this.#later(BACKOFF.long.firstMs, () => this.#enqueue(entry))
@@ -477,10 +522,19 @@ export class Outbox {
     }
     const retry = (error: SendError): void => {
       close()
-      this.#later(Math.min(this.#failed(entry, error, 'long'), REQUEST_PAUSE_MS), () => this.#enqueue(entry))
+      this.#later(Math.min(this.#failed(entry, error, 'long'), REQUEST_PAUSE_MS), () =>
+        this.#enqueue(entry)
+      )
     }
     const exchange = new Exchange({
-      request: { ...content, ...found, id: content.key ?? this.pending.idOf(entry), from, sender, method },
+      request: {
+        ...content,
+        ...found,
+        id: content.key ?? this.pending.idOf(entry),
+        from,
+        sender,
+        method
+      },
       timeoutMs: options.destinationTimeouts?.get(found.destination) ?? REQUEST_TIMEOUT_MS,
       transport,
       later: this.#later,
@@ -498,7 +552,8 @@ export class Outbox {
         entry.part = part
         this.#enqueue(entry)
       },
-      unanswered: (error) => (attemptNumber(entry) < attemptsAt(error) ? retry(error) : end({ error }))
+      unanswered: (error) =>
+        attemptNumber(entry) < attemptsAt(error) ? retry(error) : end({ error })
     })
     entry.attempt = { close, resume: () => exchange.resume() }
   }
@@ -510,7 +565,9 @@ export class Outbox {
       const own = context && this.#read(() => this.pending.contentOf(entry))?.context
       return context === undefined || (own !== undefined && Buffer.compare(own, context) === 0)
     }
-    return [...this.pending.sentBy(key, born)].filter(isMeant).flatMap((entry) => this.pending.remove(entry))
+    return [...this.pending.sentBy(key, born)]
+      .filter(isMeant)
+      .flatMap((entry) => this.pending.remove(entry))
   }
 
   // ── answers ──
@@ -532,7 +589,10 @@ export class Outbox {
           : [...this.#giveUp(entry, error), ...(isKept ? this.#keep(entry, error) : [])]
       const isNews = wantsAnswer && (error === undefined || !this.pending.isResent(entry))
       const left = answer.hasSent ? allowance - lent(entry.envelope) : allowance
-      return [...failure, ...(isNews ? this.pending.answer(entry, answer, left) : this.pending.remove(entry))]
+      return [
+        ...failure,
+        ...(isNews ? this.pending.answer(entry, answer, left) : this.pending.remove(entry))
+      ]
     })
     store.append(changes)
     // The event of a response follows it in the log, so it need not wait for the commit.
@@ -574,7 +634,8 @@ export class Outbox {
     const remove = (error?: SendError): Change[] => {
       lane.delete(entry)
       if (entry.isRemoved) return []
-      const failure = error === undefined ? [] : [...this.#giveUp(entry, error), ...this.#keep(entry, error)]
+      const failure =
+        error === undefined ? [] : [...this.#giveUp(entry, error), ...this.#keep(entry, error)]
       return [...failure, ...this.pending.remove(entry)]
     }
     const found = this.#read(() => ({ sender: store.load(key), argument: this.#argumentOf(entry) }))
@@ -590,7 +651,11 @@ export class Outbox {
     // A transient failure is free only for FREE_RETRY_MS. After that it counts like any other, as when a handler always runs out of time.
     const isRetryFree = attempts === 0 && now() - entry.triedSince < FREE_RETRY_MS
     begin({
-      request: { op: 'get', key, mail: { event: 'answer', argument: found.argument, allowance, born } },
+      request: {
+        op: 'get',
+        key,
+        mail: { event: 'answer', argument: found.argument, allowance, born }
+      },
       caller: { id: self },
       conclude: (response) => {
         failure = response.ok ? undefined : response.failure
@@ -633,7 +698,10 @@ export class Outbox {
     const { content, context } = this.pending.contentOf(entry)
     if (kind === 'request') {
       const stored = entry.part === undefined ? this.pending.answerOf(entry) : undefined
-      const part = entry.part ?? { ...(decoded(stored?.value) as ResponsePart), error: stored?.error }
+      const part = entry.part ?? {
+        ...(decoded(stored?.value) as ResponsePart),
+        error: stored?.error
+      }
       return encodeValue(
         { ...part, kind, to, method, context: decoded(context) },
         'the response',
@@ -762,10 +830,16 @@ const OVERFULL: Failure = {
   message: 'too many messages and webhooks wait in this group'
 }
 
-const RETIRING: Failure = { code: 'NO_MAJORITY', message: 'the group is changing its leader; try again' }
+const RETIRING: Failure = {
+  code: 'NO_MAJORITY',
+  message: 'the group is changing its leader; try again'
+}
 
 const LOST = {
-  error: sendError('STORAGE_FAILED', 'it is damaged on the disk, and no other member of its group has a copy')
+  error: sendError(
+    'STORAGE_FAILED',
+    'it is damaged on the disk, and no other member of its group has a copy'
+  )
 }
 
 const BROKEN_OFF = {

@@ -35,11 +35,16 @@ export interface OutboxParts extends LeaderParts {
  * overfills its outbox or keeps calling has failed by itself, and retrying it would block the messages behind it.
  */
 export function isTransientFailure(failure: Failure): boolean {
-  return retryOf(failure) !== 'no' && failure.code !== 'OUTBOX_FULL' && failure.code !== 'CHAIN_TIMEOUT'
+  return (
+    retryOf(failure) !== 'no' && failure.code !== 'OUTBOX_FULL' && failure.code !== 'CHAIN_TIMEOUT'
+  )
 }
 
 /** An error that a handler threw keeps its own code and message. */
 export function errorOf({ code, message, details = {} }: Failure): SendError {
   if (code !== 'HANDLER_THREW') return sendError(code, message)
-  return sendError(String(details.thrown ?? 'METHOD_THREW'), String(details.thrownMessage ?? message))
+  return sendError(
+    String(details.thrown ?? 'METHOD_THREW'),
+    String(details.thrownMessage ?? message)
+  )
 }

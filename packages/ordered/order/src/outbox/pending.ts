@@ -121,7 +121,11 @@ export class Pending {
     const [first] = this.entries
     if (first === undefined) return undefined
     const { from, sentAt } = first.envelope
-    return { sends: this.entries.size, oldest: from, oldestMs: Math.max(0, this.#parts.store.time - sentAt) }
+    return {
+      sends: this.entries.size,
+      oldest: from,
+      oldestMs: Math.max(0, this.#parts.store.time - sentAt)
+    }
   }
 
   /** Whether HTTP requests of workflows are in flight. */
@@ -177,7 +181,12 @@ export class Pending {
   }
 
   /** Why there is no room for the sends, if so. `born` is empty for an object that the event creates. */
-  roomFailure(key: Key, born: string, { sends }: Sending, isMessageOrAnswer: boolean): Failure | undefined {
+  roomFailure(
+    key: Key,
+    born: string,
+    { sends }: Sending,
+    isMessageOrAnswer: boolean
+  ): Failure | undefined {
     if (sends.every(({ isAbort }) => isAbort)) return undefined
     const bytes = sends.reduce((sum, send) => sum + bytesOf(send), 0)
     const mayUseReserve = sends.every((send) => send.isAbort || this.#isPrompt(send))
@@ -200,12 +209,17 @@ export class Pending {
   #isPrompt(send: Address): boolean {
     const box = this.#byTarget.get(this.#targetOf(send))
     const { sends, bytes } = LIMITS.group
-    return box === undefined || (box.entries.size < PROMPT_SHARE * sends && box.bytes < PROMPT_SHARE * bytes)
+    return (
+      box === undefined ||
+      (box.entries.size < PROMPT_SHARE * sends && box.bytes < PROMPT_SHARE * bytes)
+    )
   }
 
   /** What has to be up for a send to proceed: the receiver's group, or the destination. */
   #targetOf({ kind, to }: Address): string {
-    return kind === 'message' ? `group ${groupOf(orderedKey(to), this.#parts.groups)}` : `${kind} ${to}`
+    return kind === 'message'
+      ? `group ${groupOf(orderedKey(to), this.#parts.groups)}`
+      : `${kind} ${to}`
   }
 
   add(key: Key, born: string, sending: Sending): { entries: Entry[]; changes: Change[] } {
@@ -221,10 +235,21 @@ export class Pending {
     const changes: Change[] = []
     const entries = sends.map((send, position) => {
       const { kind, to, method, attempts: maxAttempts = WEBHOOK_ATTEMPTS } = send
-      const envelope = { ...shared, kind, to, method, bytes: bytesOf(send), maxAttempts, ...UNTRIED }
+      const envelope = {
+        ...shared,
+        kind,
+        to,
+        method,
+        bytes: bytesOf(send),
+        maxAttempts,
+        ...UNTRIED
+      }
       const entry = { serial: this.nextSerial(position), envelope }
       this.#enter(entry)
-      changes.push(...this.update(entry, {}), [OUTBOX_KEYS.content + entry.serial, CONTENT.encode(send)])
+      changes.push(...this.update(entry, {}), [
+        OUTBOX_KEYS.content + entry.serial,
+        CONTENT.encode(send)
+      ])
       if (kind !== 'message')
         changes.push([OUTBOX_KEYS.id + entry.serial, NAME.encode({ id: this.newId(entry.serial) })])
       return entry
@@ -339,7 +364,16 @@ export class Pending {
     if (waiting.length + failed.length === 0) return undefined
     const summary = (entry: Entry): SendSummary => {
       const { kind, to, method, sentAt, attempts, isAnswered, error } = entry.envelope
-      return { id: this.idOf(entry), kind, to, method, sentAt, attempts, isAnswered, ...(error && { error }) }
+      return {
+        id: this.idOf(entry),
+        kind,
+        to,
+        method,
+        sentAt,
+        attempts,
+        isAnswered,
+        ...(error && { error })
+      }
     }
     return {
       size: waiting.length,

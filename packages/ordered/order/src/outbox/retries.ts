@@ -30,7 +30,11 @@ const RETRY_AFTER_MS = 3_600_000
  * The pause after this many failed attempts. It doubles each time. Up to a fifth is added, so that sends which failed together spread out.
  * @param name decides the added part, because cores have no randomness
  */
-export function jitteredBackoffMs(kind: keyof typeof BACKOFF, attempts: number, name: string): Millis {
+export function jitteredBackoffMs(
+  kind: keyof typeof BACKOFF,
+  attempts: number,
+  name: string
+): Millis {
   const { firstMs, longestMs } = BACKOFF[kind]
   const jitter = Number.parseInt(sha256(`${name} ${attempts}`).slice(0, 4), 16) / 0x10000 / 5
   return backoffMs(attempts - 1, firstMs, longestMs) * (1 + jitter)
@@ -58,7 +62,9 @@ export function judge(
   const remark = isRunning ? '; an earlier attempt may still be running' : redirect
   const answer = { status, value, error: sendError('WEBHOOK_FAILED', said + remark) }
   const isRetryable = isTransient(status) || isRunning
-  return isRetryable ? { answer, retryInMs: Math.min(retryAfterMs ?? 0, RETRY_AFTER_MS) } : { answer }
+  return isRetryable
+    ? { answer, retryInMs: Math.min(retryAfterMs ?? 0, RETRY_AFTER_MS) }
+    : { answer }
 }
 
 const MISSING: Record<MissingBody, string> = {

@@ -38,7 +38,11 @@ export interface GroupName {
  * lack one.
  */
 export function nameOfSend(view: Readable, { actor, group }: GroupName, serial: Serial): SendName {
-  return NAME.tryDecode(view.read(OUTBOX_KEYS.id + serial)) ?? { id: idFrom(`${actor} ${group} ${serial}`) }
+  return (
+    NAME.tryDecode(view.read(OUTBOX_KEYS.id + serial)) ?? {
+      id: idFrom(`${actor} ${group} ${serial}`)
+    }
+  )
 }
 
 export function idFrom(text: string): string {
@@ -57,7 +61,8 @@ export function pageOfSends(view: Readable, name: GroupName, after: Serial = '')
   let [seen, damaged, bytes, last] = [0, 0, 0, after]
   const span = { ...under(OUTBOX_KEYS.envelope), after: OUTBOX_KEYS.envelope + after }
   for (const [key, value] of view.scan(span)) {
-    if (seen++ === PAGE_SENDS || bytes >= PAGE_BYTES) return { sends, damaged, hasReceived, next: last }
+    if (seen++ === PAGE_SENDS || bytes >= PAGE_BYTES)
+      return { sends, damaged, hasReceived, next: last }
     last = key.slice(OUTBOX_KEYS.envelope.length)
     const send = unlessDamaged(() => savedSend(view, last, ENVELOPE.decode(value)))
     if (send === undefined) damaged++
@@ -70,7 +75,10 @@ export function pageOfSends(view: Readable, name: GroupName, after: Serial = '')
 /** The envelope, with `wantsAnswer` cleared if its sender no longer exists. */
 export function withLivingSender(view: Readable, envelope: Envelope): Envelope {
   const sender = OBJECT.tryDecode(view.read(KEYS.object + textKey(envelope.from)))
-  return { ...envelope, wantsAnswer: envelope.wantsAnswer && sender?.version.born === envelope.born }
+  return {
+    ...envelope,
+    wantsAnswer: envelope.wantsAnswer && sender?.version.born === envelope.born
+  }
 }
 
 /** @throws Damaged */

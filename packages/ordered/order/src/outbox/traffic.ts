@@ -32,6 +32,9 @@ export function trafficIn(view: Readable): { readonly counts: TypeOf<typeof TRAF
   const counts: [string, number][] = []
   for (const [key, bytes] of view.scan(under(KEYS.traffic)))
     if (counts.push([key.slice(KEYS.traffic.length), countIn(bytes)]) > PAIRS)
-      return { code: 'VALUE_TOO_LARGE', message: `over ${PAIRS} pairs of classes exchange messages` }
+      return {
+        code: 'VALUE_TOO_LARGE',
+        message: `over ${PAIRS} pairs of classes exchange messages`
+      }
   return { counts }
 }

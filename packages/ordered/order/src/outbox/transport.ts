@@ -64,7 +64,12 @@ export type OutboxEffect =
   | { readonly type: 'order.request'; readonly id: number; readonly request: HttpRequest }
   | { readonly type: 'order.disconnect'; readonly id: number }
   /** Which version should the instance with this key have? Answered by `order.class`. */
-  | { readonly type: 'order.findClass'; readonly id: number; readonly key: Key; readonly query?: QueryLetter }
+  | {
+      readonly type: 'order.findClass'
+      readonly id: number
+      readonly key: Key
+      readonly query?: QueryLetter
+    }
   /** A send of the object has failed for good. For its log. */
   | { readonly type: 'order.undelivered'; readonly key: Key; readonly failure: Failure }
 
@@ -92,7 +97,11 @@ export class NodeTransport {
     this.#router.ask({ kind: 'deliver', ...delivery }, delivery.key, (outcome) => {
       if ('code' in outcome || outcome.kind === 'delivered') done(outcome)
       else
-        done(outcome.kind === 'response' && !outcome.response.ok ? outcome.response.failure : { answers: [] })
+        done(
+          outcome.kind === 'response' && !outcome.response.ok
+            ? outcome.response.failure
+            : { answers: [] }
+        )
     })
   }
 

@@ -68,7 +68,9 @@ class EncodedEntry implements Entry {
 /** A new entry of a leader. */
 export function entryOf(term: number, changes: readonly Change[], members?: Members): Entry {
   if (members !== undefined) return { term, changes, members }
-  return changes.length === 0 ? emptyEntry(term) : new EncodedEntry(term, encode(term, changes), changes)
+  return changes.length === 0
+    ? emptyEntry(term)
+    : new EncodedEntry(term, encode(term, changes), changes)
 }
 
 let lastEmpty = new EncodedEntry(-1, NO_BYTES, [])
@@ -80,7 +82,9 @@ function emptyEntry(term: number): Entry {
 }
 
 export function entryBytes(entry: Entry): Uint8Array {
-  return entry instanceof EncodedEntry ? entry.bytes : encode(entry.term, entry.changes, entry.members)
+  return entry instanceof EncodedEntry
+    ? entry.bytes
+    : encode(entry.term, entry.changes, entry.members)
 }
 
 const entryWriter = new Writer()
@@ -118,7 +122,10 @@ export const LOG_ENTRY: Codec<Entry> = {
 }
 
 /** @param bytes of an entry that has been checked @param visit gets the place of each value */
-function visitChanges(bytes: Uint8Array, visit: (key: string, start: number, end: number) => void): void {
+function visitChanges(
+  bytes: Uint8Array,
+  visit: (key: string, start: number, end: number) => void
+): void {
   const from = new Reader(bytes)
   from.varint('term')
   for (let left = from.varint('changes'); left > 0; left--) {

@@ -19,7 +19,14 @@ import type { Millis } from '@halley/model'
 import type { Change, Journal, Pair } from '../disk/journal.ts'
 import { type Entry, entryOf } from './entries.ts'
 import type { Log } from './log.ts'
-import { allVoters, isMajority, isVoter, type MemberId, type Members, reachedByMajority } from './members.ts'
+import {
+  allVoters,
+  isMajority,
+  isVoter,
+  type MemberId,
+  type Members,
+  reachedByMajority
+} from './members.ts'
 import { type Checkpoint, FULL, type MessageOf, type Pace, type RaftMessage } from './messages.ts'
 
 export interface RaftTimes {
@@ -215,7 +222,9 @@ export class Leader {
   readonly #needsLog = (follower: Follower): boolean => {
     if (follower.isLost) return false
     if (follower.match >= this.#log.checkpoint.index) return true
-    return !hasFullDisk(follower) && !(this.#init.journal.isFull && this.#isSilent(follower.heardAt))
+    return (
+      !hasFullDisk(follower) && !(this.#init.journal.isFull && this.#isSilent(follower.heardAt))
+    )
   }
 
   /** Whether no member's disk is short of room, which is the usual case. */
@@ -231,13 +240,17 @@ export class Leader {
   }
 
   get #hasMajorityWithRoom(): boolean {
-    return isMajority(this.members, (member) => member === this.#init.member || this.#hasRoom(member))
+    return isMajority(
+      this.members,
+      (member) => member === this.#init.member || this.#hasRoom(member)
+    )
   }
 
   /** Hands over if the other members have room, and a majority without this one. Returns whether it does. */
   yieldToRoom(): boolean {
     const to = this.members.voters.find((member) => this.#hasRoom(member))
-    if (to === undefined || !isMajority(this.members, (member) => this.#hasRoom(member))) return false
+    if (to === undefined || !isMajority(this.members, (member) => this.#hasRoom(member)))
+      return false
     if (!this.isHandingOver) this.handOver(to)
     return true
   }
@@ -255,7 +268,9 @@ export class Leader {
   /** The lowest index reached by the followers that are catching up from a snapshot, and still answer. They need all entries since it began. */
   get copied(): number {
     const since = this.#init.now() - 2 * LONGEST_RETRY_MS
-    return this.#reached(({ isLost, isCopying, heardAt }) => !isLost && isCopying && heardAt > since)
+    return this.#reached(
+      ({ isLost, isCopying, heardAt }) => !isLost && isCopying && heardAt > since
+    )
   }
 
   #reached(counts: (follower: Follower) => boolean): number {
@@ -329,7 +344,8 @@ export class Leader {
 
   /** Changes the voters by joint consensus (section 4.3). The members must be settled, and the new ones must be followers. */
   reconfigure(voters: readonly MemberId[]): void {
-    if (!this.isSettled) return this.#init.broken('change the members before the last change is committed')
+    if (!this.isSettled)
+      return this.#init.broken('change the members before the last change is committed')
     const { voters: outgoing, isForming } = this.members
     this.append([], { voters, outgoing, ...(isForming ? { isForming } : {}) })
   }
@@ -362,7 +378,8 @@ export class Leader {
       const isDeferred = follower.isSpare === true && follower.next > this.#broadcast.index
       this.#isDeferring ||= isDeferred && follower.next <= index
       const isSent = !journal.isWriting && !isDeferred && this.#stream(follower)
-      if (isNewRound && !isSent && isVoter(this.members, follower.member)) this.#heartbeat(follower, 'busy')
+      if (isNewRound && !isSent && isVoter(this.members, follower.member))
+        this.#heartbeat(follower, 'busy')
     }
     if (index > this.#awaited) {
       this.#awaited = index
@@ -414,7 +431,8 @@ export class Leader {
     else this.#appended(follower, message.index)
     if (follower.isLost) return
     follower.isCopying =
-      typeof follower.mode === 'object' || (follower.isCopying && follower.match < this.#log.checkpoint.index)
+      typeof follower.mode === 'object' ||
+      (follower.isCopying && follower.match < this.#log.checkpoint.index)
     follower.heardAt = this.#init.now()
     follower.round = Math.max(follower.round, message.round)
     this.#advance()
@@ -426,9 +444,11 @@ export class Leader {
   get #isQuiet(): boolean {
     const { now, times } = this.#init
     const { index } = this.#log.last
-    if (now() - this.#activeAt < times.restMs || this.#held.length > 0 || this.#commit < index) return false
+    if (now() - this.#activeAt < times.restMs || this.#held.length > 0 || this.#commit < index)
+      return false
     return this.#all(
-      ({ match, mode, heardAt }) => match === index && mode === 'streaming' && !this.#isSilent(heardAt)
+      ({ match, mode, heardAt }) =>
+        match === index && mode === 'streaming' && !this.#isSilent(heardAt)
     )
   }
 
@@ -510,7 +530,8 @@ export class Leader {
   #probe(follower: Follower): void {
     if (follower.isLost) return
     const { base, checkpoint } = this.#log
-    const needed = typeof follower.mode === 'object' ? follower.mode.checkpoint.index : follower.next - 1
+    const needed =
+      typeof follower.mode === 'object' ? follower.mode.checkpoint.index : follower.next - 1
     // A follower with a full disk starts each pass from the latest checkpoint, whose state may have shrunk.
     const beginsAgain =
       typeof follower.mode === 'object' && follower.mode.upTo === '' && hasFullDisk(follower)
@@ -551,7 +572,16 @@ export class Leader {
     const previous = { index, term: this.#log.termAt(index) ?? 0 }
     const { term, commit, shared } = this
     const round = this.#round
-    this.#init.send(member, { type: 'append', term, previous, entries, commit, shared, round, pace })
+    this.#init.send(member, {
+      type: 'append',
+      term,
+      previous,
+      entries,
+      commit,
+      shared,
+      round,
+      pace
+    })
   }
 
   // ── commitment ──

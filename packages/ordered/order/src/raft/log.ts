@@ -11,7 +11,14 @@
 // keys, so replaying the log from the checkpoint makes the state exact, and every leader has all committed entries. Therefore a checkpoint
 // need not be atomic, and a snapshot can be read from a state that keeps changing and be written in place.
 import { type Span, under } from '@halley/model'
-import { changeBytes, type Journal, keyNumber, numberKey, type Pair, type Ticket } from '../disk/journal.ts'
+import {
+  changeBytes,
+  type Journal,
+  keyNumber,
+  numberKey,
+  type Pair,
+  type Ticket
+} from '../disk/journal.ts'
 import { Damaged, ENTRY, type GroupKeys, LOG_START, unlessDamaged } from '../disk/layout.ts'
 import { type Entry, entryBytes, LastValues } from './entries.ts'
 import { ENTRY_LIMITS, isWithin } from './entry-size.ts'
@@ -87,7 +94,8 @@ export class Log {
       else if (index === this.last.index + 1) this.#push(this.#decode(bytes), bytes.length)
       else throw new Damaged('the log has a gap')
     }
-    if (this.last.index < this.#checkpoint.index) throw new Damaged('the log ends before its checkpoint')
+    if (this.last.index < this.#checkpoint.index)
+      throw new Damaged('the log ends before its checkpoint')
     return true
   }
 
@@ -95,7 +103,8 @@ export class Log {
     try {
       return ENTRY.decode(bytes)
     } catch (error) {
-      if (error instanceof Damaged && !error.isLocal) this.#unreadable = (error.cause as Error).message
+      if (error instanceof Damaged && !error.isLocal)
+        this.#unreadable = (error.cause as Error).message
       throw error
     }
   }
@@ -145,7 +154,10 @@ export class Log {
 
   /** Whether the entry is beyond ENTRY_LIMITS, as one of a sole voter or in a stored log may be. */
   isOversized(index: number, { changes }: Entry): boolean {
-    return !isWithin({ changes: changes.length, bytes: this.bytesBetween(index - 1, index) }, ENTRY_LIMITS)
+    return !isWithin(
+      { changes: changes.length, bytes: this.bytesBetween(index - 1, index) },
+      ENTRY_LIMITS
+    )
   }
 
   /** The entries from an index on that fit into one message. Undefined if a snapshot has to replace them: they were dropped, for example. */
@@ -156,7 +168,10 @@ export class Log {
     for (let index = from; index <= last; index++) {
       if (index > from && this.bytesBetween(from - 1, index) > this.#limits.pieceBytes) break
       const entry = this.#item(index)?.entry ?? this.#storedEntry(index)
-      if (entry === undefined || (index <= this.#checkpoint.index && this.isOversized(index, entry)))
+      if (
+        entry === undefined ||
+        (index <= this.#checkpoint.index && this.isOversized(index, entry))
+      )
         return undefined
       entries.push(entry)
     }
@@ -211,10 +226,19 @@ export class Log {
   apply(committed: number, shared: number, done: () => void, copied = committed): void {
     const commit = this.#affordable(committed)
     const base = this.#nextBase(commit, shared, copied)
-    if (this.isWritingState || (commit === this.#checkpoint.index && base.index === this.#base.index)) return
+    if (
+      this.isWritingState ||
+      (commit === this.#checkpoint.index && base.index === this.#base.index)
+    )
+      return
     const last = new LastValues()
-    for (let index = commit; index > this.#checkpoint.index; index--) last.addEarlier(this.entry(index))
-    const checkpoint = { index: commit, term: this.termAt(commit) as number, members: this.membersAt(commit) }
+    for (let index = commit; index > this.#checkpoint.index; index--)
+      last.addEarlier(this.entry(index))
+    const checkpoint = {
+      index: commit,
+      term: this.termAt(commit) as number,
+      members: this.membersAt(commit)
+    }
     this.#writeState(last.values)
     this.#stateTicket = this.#storeCheckpoint(checkpoint, base)
     this.#journal.after(this.#stateTicket, () => {
@@ -251,7 +275,11 @@ export class Log {
       while (this.bytesBetween(index, commit) > times * logBytes) index++
       return index
     }
-    const index = Math.min(keeping(shared, 1), keeping(copied, COPY_PATIENCE), this.#base.index + DROPPED)
+    const index = Math.min(
+      keeping(shared, 1),
+      keeping(copied, COPY_PATIENCE),
+      this.#base.index + DROPPED
+    )
     return { index, term: this.termAt(index) as number }
   }
 
@@ -260,7 +288,8 @@ export class Log {
     const pairs: Pair[] = []
     let bytes = 0
     for (const pair of this.scan({ ...ALL_KEYS, after })) {
-      if (pairs.length === PIECE_KEYS || bytes >= this.#limits.pieceBytes) return { pairs, isLast: false }
+      if (pairs.length === PIECE_KEYS || bytes >= this.#limits.pieceBytes)
+        return { pairs, isLast: false }
       pairs.push(pair)
       bytes += changeBytes(pair)
     }
@@ -272,10 +301,18 @@ export class Log {
    * is short of the piece's end if the range held very many keys, or undefined if it has reached the end of the state.
    * @param mayGrow false on a full disk: a key then keeps its value unless the new one is shorter, and the caller has to make another pass
    */
-  replace(after: string, pairs: readonly Pair[], isLast: boolean, mayGrow = true): string | undefined {
+  replace(
+    after: string,
+    pairs: readonly Pair[],
+    isLast: boolean,
+    mayGrow = true
+  ): string | undefined {
     let upTo = isLast ? undefined : (pairs.at(-1)?.[0] ?? after)
     const changes = new Map<string, Uint8Array | null>()
-    for (const [key] of this.scan({ after, before: upTo === undefined ? ALL_KEYS.before : `${upTo}\0` })) {
+    for (const [key] of this.scan({
+      after,
+      before: upTo === undefined ? ALL_KEYS.before : `${upTo}\0`
+    })) {
       changes.set(key, null)
       if (changes.size < 2 * PIECE_KEYS) continue
       upTo = key
@@ -313,7 +350,8 @@ export class Log {
   }
 
   #adopt(checkpoint: Checkpoint, base: Position): void {
-    this.#baseEnd = this.#items.splice(0, base.index - this.#base.index).at(-1)?.end ?? this.#baseEnd
+    this.#baseEnd =
+      this.#items.splice(0, base.index - this.#base.index).at(-1)?.end ?? this.#baseEnd
     this.#base = base
     this.#checkpoint = checkpoint
     this.#configurations = this.#configurations.filter(({ index }) => index > checkpoint.index)
@@ -321,7 +359,8 @@ export class Log {
 
   #dropper(after: number, upTo: number): () => void {
     return () => {
-      for (let index = after + 1; index <= upTo; index++) this.#journal.add([this.#entryKey(index), null])
+      for (let index = after + 1; index <= upTo; index++)
+        this.#journal.add([this.#entryKey(index), null])
     }
   }
 

@@ -34,7 +34,8 @@ export const MEMBER_ID: Codec<MemberId> = {
     const nonce = from.actor()
     const node = readNode(from)
     const last = lastRead(nonce)
-    if (last.node !== node || last.member === '') Object.assign(last, { node, member: nonce + node })
+    if (last.node !== node || last.member === '')
+      Object.assign(last, { node, member: nonce + node })
     return last.member
   }
 }

@@ -72,7 +72,9 @@ export class Raft {
   /** All members have the log up to here, according to the leader. */
   #shared = 0
   /** The snapshot that is being received. `isPartial`: a full disk has skipped some values, so another pass has to follow. */
-  #incoming: { readonly term: number; readonly index: number; upTo: string; isPartial?: boolean } | undefined
+  #incoming:
+    | { readonly term: number; readonly index: number; upTo: string; isPartial?: boolean }
+    | undefined
   /** The end of the pause after a snapshot for which the disk had no room. */
   #installAt: Millis = Number.NEGATIVE_INFINITY
 
@@ -207,7 +209,8 @@ export class Raft {
     let { index, term } = first
     if (isCurrent && this.#contradictsCommitted(index, term)) return true
     for (const entry of entries) {
-      if (entry.term < term || (isCurrent && this.#contradictsCommitted(++index, entry.term))) return true
+      if (entry.term < term || (isCurrent && this.#contradictsCommitted(++index, entry.term)))
+        return true
       term = entry.term
     }
     const isSecondLeader = message.term === this.#term && (this.#leaderId ?? from) !== from
@@ -260,7 +263,9 @@ export class Raft {
     if (ballot !== 'transfer' && this.leaderId !== undefined) return
     if (ballot !== 'pre') this.observe(term)
     const isFree =
-      ballot === 'pre' ? term > this.#term : term === this.#term && (this.#votedFor ?? from) === from
+      ballot === 'pre'
+        ? term > this.#term
+        : term === this.#term && (this.#votedFor ?? from) === from
     const isGranted = isFree && !isBehind(last, this.log.last)
     if (isGranted && ballot !== 'pre') {
       if (!this.#storeVote(term, from)) return
@@ -268,19 +273,28 @@ export class Raft {
     }
     // Of two members that start at the same time, one yields. Otherwise they would split the votes.
     if (isGranted && from < this.id) this.#election = undefined
-    const answer = { type: 'voted', term: isGranted ? term : this.#term, ballot, isGranted } as const
+    const answer = {
+      type: 'voted',
+      term: isGranted ? term : this.#term,
+      ballot,
+      isGranted
+    } as const
     this.whenDurable(() => this.#init.send(from, answer))
   }
 
   #voted(from: MemberId, { term, ballot, isGranted }: MessageOf<'voted'>): void {
-    const isCurrent = ballot === this.#election?.ballot && term === this.#term + (ballot === 'pre' ? 1 : 0)
+    const isCurrent =
+      ballot === this.#election?.ballot && term === this.#term + (ballot === 'pre' ? 1 : 0)
     if (isGranted && isCurrent) this.#count(from)
   }
 
   #count(voter: MemberId): void {
     const { ballot, granted } = this.#election as { ballot: Ballot; granted: Set<MemberId> }
     granted.add(voter)
-    if (!granted.has(this.id) || !isMajority(this.log.configuration.members, (member) => granted.has(member)))
+    if (
+      !granted.has(this.id) ||
+      !isMajority(this.log.configuration.members, (member) => granted.has(member))
+    )
       return
     if (ballot === 'pre') return this.#campaign('real')
     this.#election = undefined
@@ -326,19 +340,30 @@ export class Raft {
   #follow(from: MemberId, message: MessageOf<'append' | 'snapshot'>): void {
     this.#election = undefined
     const { now, times } = this.#init
-    this.#heardAt = now() + (message.type === 'append' && message.pace === 'quiescent' ? times.restMs : 0)
+    this.#heardAt =
+      now() + (message.type === 'append' && message.pace === 'quiescent' ? times.restMs : 0)
     this.#postponeElection(this.#heardAt)
     this.#setLeader(from)
-    if (this.#init.journal.isFull) this.#init.send(from, { ...FULL, term: this.#term, round: message.round })
+    if (this.#init.journal.isFull)
+      this.#init.send(from, { ...FULL, term: this.#term, round: message.round })
     if (message.type === 'append') this.#append(from, message)
     else this.#install(from, message)
   }
 
-  #append(from: MemberId, { previous, entries, commit, shared, round, pace }: MessageOf<'append'>): void {
+  #append(
+    from: MemberId,
+    { previous, entries, commit, shared, round, pace }: MessageOf<'append'>
+  ): void {
     const { log, journal } = this.#init
     if (!this.#has(previous)) {
       const hint = previous.index > log.last.index ? log.last.index : this.#commit
-      return this.#answer(from, { type: 'mismatch', term: this.#term, previous: previous.index, hint, round })
+      return this.#answer(from, {
+        type: 'mismatch',
+        term: this.#term,
+        previous: previous.index,
+        hint,
+        round
+      })
     }
     if (entries.length > 0) this.#incoming = undefined
     let { index } = previous
@@ -385,15 +410,20 @@ export class Raft {
    * last one ended. The answer's `upTo` tells the leader where to continue; '' is the beginning. `log.replace` returns that key, or undefined at
    * the end of the state. The log then restarts at the snapshot's index, unless the pass was partial.
    */
-  #install(from: MemberId, { term, checkpoint, after, pairs, isLast, round }: MessageOf<'snapshot'>): void {
+  #install(
+    from: MemberId,
+    { term, checkpoint, after, pairs, isLast, round }: MessageOf<'snapshot'>
+  ): void {
     const { log } = this
     const { index } = checkpoint
-    if (this.#has(checkpoint)) return this.#answer(from, { type: 'appended', term: this.#term, index, round })
+    if (this.#has(checkpoint))
+      return this.#answer(from, { type: 'appended', term: this.#term, index, round })
     if (this.#incoming?.term !== term || this.#incoming.index !== index)
       this.#incoming = { term, index, upTo: '' }
     const incoming = this.#incoming
     if (after === incoming.upTo && !log.isWritingState && this.#init.now() >= this.#installAt) {
-      const isKnown = ([key, value]: Pair): boolean => Buffer.compare(log.read(key) ?? NOTHING, value) === 0
+      const isKnown = ([key, value]: Pair): boolean =>
+        Buffer.compare(log.read(key) ?? NOTHING, value) === 0
       const fits = this.#hasRoomFor(pairs)
       // A full disk takes only removals and shorter values, which may make room for another pass.
       incoming.isPartial ||= !fits && !pairs.every(isKnown)
@@ -429,7 +459,10 @@ export class Raft {
       )
     this.#commit = index
     const applied = this.log.checkpoint.index
-    if (index - applied >= UNAPPLIED_ENTRIES || this.log.bytesBetween(applied, index) >= UNAPPLIED_BYTES)
+    if (
+      index - applied >= UNAPPLIED_ENTRIES ||
+      this.log.bytesBetween(applied, index) >= UNAPPLIED_BYTES
+    )
       this.#apply()
   }
 

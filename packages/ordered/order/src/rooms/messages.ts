@@ -40,7 +40,11 @@ export const PAGE_ITEMS = 20_000
 /** The most connections that an operator is shown. */
 export const LISTED_CONNECTIONS = 100
 
-const CONNECTION_ID = checked(text(CONNECTION_ID_CHARACTERS), isConnectionId, 'this is no id of a connection')
+const CONNECTION_ID = checked(
+  text(CONNECTION_ID_CHARACTERS),
+  isConnectionId,
+  'this is no id of a connection'
+)
 
 /** A connection: the key of its room, and its id. */
 const CONNECTION = { key: ORDERED_KEY, id: CONNECTION_ID }

@@ -63,7 +63,11 @@ export interface RoomsInit extends LeaderParts {
   /** Whether the group can take another event. */
   readonly hasRoom: () => boolean
   /** Runs an event. `ended` gets no response if the event was discarded. */
-  readonly run: (request: CallRequest, caller: Caller, ended: (response?: ClientResponse) => void) => void
+  readonly run: (
+    request: CallRequest,
+    caller: Caller,
+    ended: (response?: ClientResponse) => void
+  ) => void
 }
 
 /** What an event has done to the room of its object. */
@@ -177,7 +181,9 @@ export class Rooms {
     const room = this.#rooms.get(key)
     if (room === undefined) return
     for (const broadcast of broadcasts) this.#broadcast(room, broadcast)
-    const stored = new Set(changes.flatMap(([name, bytes]) => (bytes === null ? [] : name.slice(1))))
+    const stored = new Set(
+      changes.flatMap(([name, bytes]) => (bytes === null ? [] : name.slice(1)))
+    )
     for (const [name] of changes) {
       const connection = room.connections.get(name.slice(1))
       if (connection !== undefined && !stored.has(connection.id))
@@ -261,7 +267,8 @@ export class Rooms {
     const connections: Attachment[] = []
     unlessDamaged(() => {
       for (const table of [CONNECTIONS_TABLE, LEAVING_TABLE])
-        for (const connection of store.attachmentsOf(version).scan(under(table))) connections.push(connection)
+        for (const connection of store.attachmentsOf(version).scan(under(table)))
+          connections.push(connection)
     })
     return { born: version?.born ?? '', connections }
   }
@@ -380,14 +387,17 @@ export class Rooms {
   #removeWithoutHook(connection: Connection): void {
     const { store, leader } = this.#init
     const { key, born } = connection.room
-    const attached = [CONNECTIONS_TABLE, LEAVING_TABLE].map((table) => [table + connection.id, null] as const)
+    const attached = [CONNECTIONS_TABLE, LEAVING_TABLE].map(
+      (table) => [table + connection.id, null] as const
+    )
     const isAppended = unlessDamaged(() => {
       const before = store.load(key)
       if (before?.born !== born) return false
       store.append([], { key, before, after: store.next(before), attached })
       return true
     })
-    if (isAppended) leader.afterCommit(() => this.committed({ key, born, attached, broadcasts: [] }))
+    if (isAppended)
+      leader.afterCommit(() => this.committed({ key, born, attached, broadcasts: [] }))
     else this.#postponed.push(connection)
   }
 
@@ -403,7 +413,9 @@ export class Rooms {
 
   #beginStream(gateway: Gateway): Stream {
     const { secret, epoch, leader } = this.#init
-    const stream = new Stream(sha256(`${secret} ${epoch} ${leader.term} ${this.#streams++}`).slice(0, 16))
+    const stream = new Stream(
+      sha256(`${secret} ${epoch} ${leader.term} ${this.#streams++}`).slice(0, 16)
+    )
     gateway.stream = stream
     const rooms = new Set<Room>()
     for (const { id, room } of gateway.connections) {
@@ -447,7 +459,8 @@ export class Rooms {
       stream.announced = number
       for (const { key, id, presence } of values) {
         const connection = own(key, id)
-        if (connection?.stored.isListed && connection.reason === undefined) this.#show(connection, presence)
+        if (connection?.stored.isListed && connection.reason === undefined)
+          this.#show(connection, presence)
       }
     }
     for (const { key, id, reason } of leaves) {
@@ -473,7 +486,9 @@ export class Rooms {
     const { to } = broadcast
     const entry = { type: 'event', key, ...broadcast } as const
     const reached =
-      to === undefined ? gateways.keys() : new Set(to.flatMap((id) => connections.get(id)?.gateway ?? []))
+      to === undefined
+        ? gateways.keys()
+        : new Set(to.flatMap((id) => connections.get(id)?.gateway ?? []))
     counts.add('roomBroadcasts')
     for (const gateway of reached) {
       gateway.stream?.add(entry)

@@ -61,7 +61,10 @@ export class Stream {
   }
 
   change(key: Key, change: PeerChange): void {
-    const room = this.#peers.getOrInsertComputed(key, () => ({ isFirst: false, changes: new Map() }))
+    const room = this.#peers.getOrInsertComputed(key, () => ({
+      isFirst: false,
+      changes: new Map()
+    }))
     const identity = change.presence && room.changes.get(change.id)?.identity
     room.changes.set(change.id, identity === undefined ? change : { ...change, identity })
   }
@@ -69,7 +72,8 @@ export class Stream {
   listen({ stream, page }: Cursor, reply: (page: RoomPage) => void, now: Millis): void {
     // The earlier poll is a duplicate, or has timed out.
     this.release()
-    if (this.#last !== undefined && (stream !== this.id || page < this.#last.page)) reply(this.#last)
+    if (this.#last !== undefined && (stream !== this.id || page < this.#last.page))
+      reply(this.#last)
     else this.#poll = { reply, since: now }
   }
 
@@ -105,7 +109,9 @@ export class Stream {
   #nextPeers(): RoomPage['peers'] {
     const peers: RoomPage['peers'][number][] = []
     let bytes = 0
-    const waiting = new Set(this.#entries.flatMap((entry) => (entry.type === 'joined' ? entry.key : [])))
+    const waiting = new Set(
+      this.#entries.flatMap((entry) => (entry.type === 'joined' ? entry.key : []))
+    )
     for (const [key, room] of [...this.#peers]) {
       if (bytes >= PAGE_BYTES) break
       if (room.isFirst && waiting.has(key)) continue
@@ -115,7 +121,10 @@ export class Stream {
         if (bytes >= PAGE_BYTES) break
         const { presence, identity } = change
         bytes +=
-          ITEM_BYTES + (presence?.length ?? 0) + (identity?.info?.length ?? 0) + (identity?.user?.length ?? 0)
+          ITEM_BYTES +
+          (presence?.length ?? 0) +
+          (identity?.info?.length ?? 0) +
+          (identity?.user?.length ?? 0)
         changes.push(change)
         room.changes.delete(id)
       }
@@ -131,7 +140,8 @@ export class Stream {
 function bytesOf(entry: RoomEntry): number {
   if (entry.type === 'resumed') return ITEM_BYTES
   const bytes = ITEM_BYTES + entry.key.length
-  if (entry.type !== 'event') return bytes + (entry.type === 'left' ? (entry.message?.length ?? 0) : 0)
+  if (entry.type !== 'event')
+    return bytes + (entry.type === 'left' ? (entry.message?.length ?? 0) : 0)
   const { name, value, to, except } = entry
   // `to` and `except` list ids of connections, each of 16 characters and a byte for its length.
   return bytes + name.length + value.length + 17 * ((to?.length ?? 0) + (except?.length ?? 0))

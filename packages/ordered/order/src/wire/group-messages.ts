@@ -81,13 +81,16 @@ export function whyUnreadable(message: GroupMessage): string | undefined {
 function isPlainCall(message: GroupMessage): boolean {
   if (message.type === 'ask' && message.query.kind === 'request') {
     const { request, caller } = message.query
-    const hasMore = (caller.login ?? caller.proof ?? caller.connection ?? caller.object) !== undefined
+    const hasMore =
+      (caller.login ?? caller.proof ?? caller.connection ?? caller.object) !== undefined
     return request.op === 'call' && request.payload.length <= PAYLOAD_BYTES && !hasMore
   }
   if (message.type !== 'answer' || message.result.kind !== 'response') return false
   const { response } = message.result
   if (!response.ok || response.op !== 'get' || readsOf(response) !== undefined) return false
-  return response.replies.length === 1 && (response.replies[0] as Reply).value.length <= PAYLOAD_BYTES
+  return (
+    response.replies.length === 1 && (response.replies[0] as Reply).value.length <= PAYLOAD_BYTES
+  )
 }
 
 const TYPES = Object.keys(GROUP_MESSAGES) as GroupMessage['type'][]
@@ -117,7 +120,10 @@ function readGroupMessage(from: Reader): GroupMessage {
     }
   }
   if (type !== 'ask' && type !== 'answer')
-    return Object.assign({ type, group, epoch }, GROUP_MESSAGES[type].read(from, type)) as GroupMessage
+    return Object.assign(
+      { type, group, epoch },
+      GROUP_MESSAGES[type].read(from, type)
+    ) as GroupMessage
   const { ask, answer } = GROUP_MESSAGES
   const origin = ask.fields.origin.read(from, 'origin')
   const id = ask.fields.id.read(from, 'id')

@@ -1,7 +1,14 @@
 // A question to a leader (../questions.ts) as bytes: prefix · tag · fields. Most questions have no prefix. One that reads a consistent
 // snapshot has the snapshot's id in front, and the call of a room's connection has that connection.
 import { type Reader, WireError } from '@halley/model'
-import { CUT, declarationOf, PREFIXES, QUESTIONS, type Query, type QuestionKind } from '../questions.ts'
+import {
+  CUT,
+  declarationOf,
+  PREFIXES,
+  QUESTIONS,
+  type Query,
+  type QuestionKind
+} from '../questions.ts'
 import { CONNECTION_TERMS } from '../rooms/messages.ts'
 import type { Codec } from './codec.ts'
 import { REQUEST } from './requests.ts'

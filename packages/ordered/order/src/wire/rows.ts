@@ -9,7 +9,8 @@ export const PAGE_ROWS = 1_000
 
 const BOUND = checked(
   latin1(KEY_BYTES + 2),
-  (bound) => bound.startsWith(ROWS_TABLE) || bound === justBefore(ROWS_TABLE) || isConnectionName(bound),
+  (bound) =>
+    bound.startsWith(ROWS_TABLE) || bound === justBefore(ROWS_TABLE) || isConnectionName(bound),
   'the bound is outside the rows'
 )
 

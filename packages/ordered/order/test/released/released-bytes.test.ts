@@ -4,7 +4,15 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { ENTRY, type Format, GROUP_SET, LOG_START, MEMBER, PLEDGE, VOTE } from '../../src/disk/layout.ts'
+import {
+  ENTRY,
+  type Format,
+  GROUP_SET,
+  LOG_START,
+  MEMBER,
+  PLEDGE,
+  VOTE
+} from '../../src/disk/layout.ts'
 import type { GroupMessage } from '../../src/group-messages.ts'
 import { HEAD, INDEX_TOTALS } from '../../src/indexes/format.ts'
 import {

@@ -3,7 +3,12 @@
 // This does not use `fetch`, which normalizes paths: an object named `..` would become a step to the parent path.
 
 import { randomUUID } from 'node:crypto'
-import { type IncomingMessage, type OutgoingHttpHeaders, type RequestOptions, request } from 'node:http'
+import {
+  type IncomingMessage,
+  type OutgoingHttpHeaders,
+  type RequestOptions,
+  request
+} from 'node:http'
 import type { SecureContext } from 'node:tls'
 import { readAtMost } from '@halley/clock/streams'
 import { isPlainObject, STORED_VALUE_BYTES, toJson, type Value } from '@halley/model'
@@ -92,14 +97,22 @@ const MISSED_HEARTBEATS = 3
  * Sends the request once, or to one node after another if the target has several.
  * @throws CliError with the node's own code and details, or NODE_UNREACHABLE, NOT_A_NODE, FILE_UNREADABLE, FILE_INVALID
  */
-export async function ask<Body = JsonObject>(target: Target, apiRequest: ApiRequest): Promise<Reply<Body>> {
+export async function ask<Body = JsonObject>(
+  target: Target,
+  apiRequest: ApiRequest
+): Promise<Reply<Body>> {
   if (target.failover) return target.failover.send(target, apiRequest, ask<Body>)
   const response = await exchange(target, apiRequest)
   const { statusCode: status = 0, headers } = response
   const body = (await bodyOf(target, apiRequest, response)) as Body
   const context = headers['halley-context']
   const sentAt = Date.parse(headers.date ?? '')
-  return { status, body, ...(typeof context === 'string' && { context }), ...(sentAt > 0 && { sentAt }) }
+  return {
+    status,
+    body,
+    ...(typeof context === 'string' && { context }),
+    ...(sentAt > 0 && { sentAt })
+  }
 }
 
 /** The body of the answer to a GET. @throws CliError as `ask` */
@@ -119,7 +132,8 @@ export async function postJson<Body = JsonObject>(
 /** The context that comes with NOT_FOUND, for a get of an absent object. @throws CliError as `ask`, for other errors */
 export async function contextOfAbsent(target: Target, path: string): Promise<string | undefined> {
   const apiRequest = { method: 'GET', path } as const
-  if (target.failover) return target.failover.send(target, apiRequest, (one) => contextOfAbsent(one, path))
+  if (target.failover)
+    return target.failover.send(target, apiRequest, (one) => contextOfAbsent(one, path))
   const response = await exchange(target, apiRequest)
   await bodyOf(target, apiRequest, response).catch(unless('NOT_FOUND'))
   return response.headers['halley-context']?.toString()
@@ -150,7 +164,10 @@ export async function* download(
 
 /** Whether the request may be repeated although it has no id. The get of an object runs a handler, which may change it. */
 export function isIdempotent({ method, path, attempt, isOneOfMany }: ApiRequest): boolean {
-  return attempt === undefined && (isOneOfMany === true || (method === 'GET' && !ALWAYS_WRITABLE.test(path)))
+  return (
+    attempt === undefined &&
+    (isOneOfMany === true || (method === 'GET' && !ALWAYS_WRITABLE.test(path)))
+  )
 }
 
 /** Whether the error suggests a wrong address, unless a node has answered there before. */
@@ -169,7 +186,12 @@ const TIMED_OUT = 'ETIMEDOUT'
 const ABORTED = 'ABORT_ERR'
 
 /** Errors of a connection that ended or timed out, so that a request on it may have arrived. */
-const BROKEN_OFF: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE', TIMED_OUT, ABORTED])
+const BROKEN_OFF: ReadonlySet<string | undefined> = new Set([
+  'ECONNRESET',
+  'EPIPE',
+  TIMED_OUT,
+  ABORTED
+])
 
 /** The path of an object. */
 export function objectPath(key: string, rest = '', isOrdered = false): string {
@@ -207,7 +229,14 @@ export function conditionQuery({ ifAbsent, ifMatch }: Condition): Query {
 /** Sends the request, and resolves when the response's headers have arrived. */
 async function exchange(target: Target, apiRequest: ApiRequest): Promise<IncomingMessage> {
   const { node, token, jwt, ownerKey } = target
-  const { method, path, body, extraMs = 0, silenceMs = ANSWER_MS + extraMs, isOneOfMany } = apiRequest
+  const {
+    method,
+    path,
+    body,
+    extraMs = 0,
+    silenceMs = ANSWER_MS + extraMs,
+    isOneOfMany
+  } = apiRequest
   const { hostname, port, protocol, pathname } = new URL(node)
   // Most nodes are reached without TLS, and commands start faster without loading it.
   const isSecure = protocol === 'https:'
@@ -354,7 +383,8 @@ function notANode(node: string, status: number, more = {}): CliError {
 
 // The position in the object's code, unless the message already has it.
 function positionOf(message: string, { line, column }: Record<string, unknown>): string {
-  if (typeof line !== 'number' || message.includes(`line ${line}`) || message.includes(`:${line}:`)) return ''
+  if (typeof line !== 'number' || message.includes(`line ${line}`) || message.includes(`:${line}:`))
+    return ''
   return `, at line ${line}, column ${column}`
 }
 
@@ -370,9 +400,11 @@ function doubtOf({ method, isOneOfMany }: ApiRequest): string {
 function unreachable(node: string, apiRequest: ApiRequest, error: unknown): CliError {
   const { code, message } = error as NodeJS.ErrnoException
   let why = message
-  if (code === 'ECONNREFUSED') why = 'connection refused; "halley start" starts one, --node names another'
+  if (code === 'ECONNREFUSED')
+    why = 'connection refused; "halley start" starts one, --node names another'
   if (code === 'ECONNRESET') why += '; the node may be short of file descriptors (see its log)'
-  if (code === 'ECONNRESET' && node.startsWith('http:')) why += '; a node with TLS has an https address'
+  if (code === 'ECONNRESET' && node.startsWith('http:'))
+    why += '; a node with TLS has an https address'
   if (code === ABORTED) why = 'it has stopped answering'
   if (code === 'EPROTO') why = 'it does not speak TLS; write http instead of https'
   if (code !== undefined && /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/.test(code))

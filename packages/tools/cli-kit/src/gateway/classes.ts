@@ -32,14 +32,17 @@ export function classPath(name: string, ...parts: string[]): string {
 /** Reads the arguments of a method as `set` reads a value. Ends the command if one is invalid. */
 export function methodArguments(command: Command, typed: readonly string[]): Value[] {
   return typed.map((text, at) => {
-    const refuse = (reason: string) => command.error(`error: argument ${at + 1} of the method: ${reason}`)
+    const refuse = (reason: string) =>
+      command.error(`error: argument ${at + 1} of the method: ${reason}`)
     return text === '' ? '' : parseOr(() => typedValue(text) as Value, refuse)
   })
 }
 
 /** Whether a method has thrown the error. Its code is then the author's, even if Halley has the same one. */
 export function isFromMethod(error: unknown): boolean {
-  return typeof (error as { details?: { method?: unknown } } | undefined)?.details?.method === 'string'
+  return (
+    typeof (error as { details?: { method?: unknown } } | undefined)?.details?.method === 'string'
+  )
 }
 
 export function latestVersion({ versions }: ClassView): number {
@@ -57,7 +60,10 @@ export function showVersion(view: ClassView): string {
   return `${latestVersion(view)}${share}`
 }
 
-export function showKind({ ordered, isWorkflow }: Pick<ClassView, 'ordered' | 'isWorkflow'>): string {
+export function showKind({
+  ordered,
+  isWorkflow
+}: Pick<ClassView, 'ordered' | 'isWorkflow'>): string {
   if (isWorkflow) return 'workflow'
   return ordered ? 'ordered' : 'always-writable'
 }
@@ -77,9 +83,15 @@ export function methodRows(
 /** The timeout for listing or counting instances. The node sends nothing while it reads them. */
 export const LISTING_MS = 600_000
 
-export function instancePages(retries: Retries, name: string, query?: Query): AsyncGenerator<InstancesPage> {
+export function instancePages(
+  retries: Retries,
+  name: string,
+  query?: Query
+): AsyncGenerator<InstancesPage> {
   const path = classPath(name, 'instances')
-  return pagesOf((next) => retries.get<InstancesPage>(withQuery(path, { ...query, next }), LISTING_MS))
+  return pagesOf((next) =>
+    retries.get<InstancesPage>(withQuery(path, { ...query, next }), LISTING_MS)
+  )
 }
 
 /** Long enough for a sweep to find that a node does not answer. */
@@ -116,7 +128,9 @@ export function warnOfStall(terminal: Terminal, { name, stalled, migrating }: Cl
   }
   if (stalled !== undefined)
     terminal.err(
-      printableLine(`note: the sweep of the class ${name} cannot finish yet, and keeps trying: ${stalled}`)
+      printableLine(
+        `note: the sweep of the class ${name} cannot finish yet, and keeps trying: ${stalled}`
+      )
     )
 }
 
@@ -153,7 +167,8 @@ export function showClass(view: ClassView): string {
       ['arguments', parameters.join(', ') || 'none']
     ])
   }
-  const queries = view.queries === undefined ? [] : methodRows(view.queries, view.newMethods, 'queries')
+  const queries =
+    view.queries === undefined ? [] : methodRows(view.queries, view.newMethods, 'queries')
   return aligned([
     ['version', showVersion(view)],
     ['kind', showKind(view)],
@@ -173,7 +188,8 @@ export function indexNames({ versions }: ClassView): string | undefined {
 export function showIndexes(indexes: readonly IndexStatus[]): string[] {
   if (indexes.length === 0) return []
   const rows = indexes.map((index) => {
-    const { name, definition, state, groups, scanned, stalled, blocked, entries, bytes, silent } = index
+    const { name, definition, state, groups, scanned, stalled, blocked, entries, bytes, silent } =
+      index
     const progress = {
       building: `building: ${groups.ready} of ${plural(groups.all, 'group')} done, ${plural(scanned, 'instance')} read${stalled ? `; stalled: ${stalled}` : ''}`,
       replaced: indexes.some((one) => one.name === name && one.state === 'building')

@@ -8,7 +8,14 @@ import { setTimeout } from 'node:timers/promises'
 import { effectOf } from '@halley/model/retries'
 import { asResult, CliError } from '../errors.ts'
 import { printWarning, type Terminal } from '../output/terminal.ts'
-import { type ApiRequest, ask, isIdempotent, type NodeChoice, type Send, type Target } from './ask.ts'
+import {
+  type ApiRequest,
+  ask,
+  isIdempotent,
+  type NodeChoice,
+  type Send,
+  type Target
+} from './ask.ts'
 import { isTransient } from './retries.ts'
 
 /** A node has this long to answer a probe before the next one is probed as well. */
@@ -54,7 +61,8 @@ class Failover implements NodeChoice {
   }
 
   async #sendWhileAlive<T>(target: Target, apiRequest: ApiRequest, send: Send<T>): Promise<T> {
-    if (!isIdempotent(apiRequest) && apiRequest.attempt === undefined) return send(target, apiRequest)
+    if (!isIdempotent(apiRequest) && apiRequest.attempt === undefined)
+      return send(target, apiRequest)
     const abandon = new AbortController()
     const recheck = async (): Promise<void> => {
       if (await this.#isSilent(target)) abandon.abort()

@@ -19,12 +19,20 @@ const RETRY_PERIOD_MS = 10_000
 const HINT_MS = 1_000
 
 /** @param apiRequest its path is what follows the key: `/inspect`, `?set=true`, or nothing @throws CliError as `ask` */
-export async function askObject(options: ObjectOptions, key: string, apiRequest: ApiRequest): Promise<Reply> {
+export async function askObject(
+  options: ObjectOptions,
+  key: string,
+  apiRequest: ApiRequest
+): Promise<Reply> {
   const send = options.ordered || options.failover ? askUntilAnswered : ask
   try {
-    return await send(options, { ...apiRequest, path: objectPath(key, apiRequest.path, options.ordered) })
+    return await send(options, {
+      ...apiRequest,
+      path: objectPath(key, apiRequest.path, options.ordered)
+    })
   } catch (error) {
-    if (!hasCode(error, 'NOT_FOUND') || options.json || !(await isInOtherSpace(options, key))) throw error
+    if (!hasCode(error, 'NOT_FOUND') || options.json || !(await isInOtherSpace(options, key)))
+      throw error
     const hint = options.ordered
       ? 'there is an always-writable one: leave out --ordered'
       : 'there is an ordered one: add --ordered'
@@ -118,7 +126,8 @@ async function isInOtherSpace(options: ObjectOptions, key: string): Promise<bool
   const reply = await ask(options, { method: 'GET', path, silenceMs: HINT_MS }).catch(asResult)
   // The node may be old or slow, or the token may lack the right. The error is then shown without a hint.
   if (reply instanceof CliError) return false
-  if (options.ordered) return (reply.body.versions as { kind: string }[]).some(({ kind }) => kind === 'value')
+  if (options.ordered)
+    return (reply.body.versions as { kind: string }[]).some(({ kind }) => kind === 'value')
   return (reply.body as unknown as KeysPage).keys[0]?.key === key
 }
 
@@ -149,7 +158,9 @@ export async function* keyPages(
   let [next, left]: [string | undefined, number] = [after, max]
   while (next !== undefined && left > 0) {
     const query = { prefix, after: next, limit: Math.min(left, PAGE) }
-    const page: KeysPage = await retries.get(withQuery(isOrdered ? '/v1/ordered' : '/v1/keys', query))
+    const page: KeysPage = await retries.get(
+      withQuery(isOrdered ? '/v1/ordered' : '/v1/keys', query)
+    )
     yield page
     next = page.next
     left -= page.keys.length

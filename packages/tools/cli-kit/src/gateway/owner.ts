@@ -40,12 +40,22 @@ export async function proofOf(file: string, request?: OwnerRequest): Promise<str
 }
 
 /** Whether the node would let this command change something with that owner. */
-export async function mayChange({ ownerKey }: OwnerOptions, owner: string | undefined): Promise<boolean> {
-  return owner === undefined || (ownerKey !== undefined && (await proofOf(ownerKey)).startsWith(`${owner}.`))
+export async function mayChange(
+  { ownerKey }: OwnerOptions,
+  owner: string | undefined
+): Promise<boolean> {
+  return (
+    owner === undefined ||
+    (ownerKey !== undefined && (await proofOf(ownerKey)).startsWith(`${owner}.`))
+  )
 }
 
 /** Checks the owner in advance, for commands of several steps, which the node would refuse only halfway. @throws CliError NOT_OWNER */
-export async function checkOwner(options: OwnerOptions, what: string, owner?: string): Promise<void> {
+export async function checkOwner(
+  options: OwnerOptions,
+  what: string,
+  owner?: string
+): Promise<void> {
   if (await mayChange(options, owner)) return
   const message = `${what} belongs to the key ${owner}, so nothing was changed; --owner-key names the file with that key`
   throw new CliError('NOT_OWNER', message, { owner })

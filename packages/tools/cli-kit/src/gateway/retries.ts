@@ -7,7 +7,14 @@ import { backoffMs, causeOf, effectOf, retryOf } from '@halley/model/retries'
 import { CliError, reworded } from '../errors.ts'
 import { printableLine } from '../output/print.ts'
 import type { Terminal } from '../output/terminal.ts'
-import { type ApiRequest, ask, contextOfAbsent, isMisaddressed, type Reply, type Target } from './ask.ts'
+import {
+  type ApiRequest,
+  ask,
+  contextOfAbsent,
+  isMisaddressed,
+  type Reply,
+  type Target
+} from './ask.ts'
 
 /** Whether an idempotent request that failed like this may succeed later. */
 export function isTransient(error: unknown): error is CliError {
@@ -74,7 +81,10 @@ export class Retries {
   }
 
   /** Repeats the attempt until it succeeds, fails permanently, or the retry period ends. */
-  async run<T>(attempt: () => Promise<T>, isSafe: (error: CliError) => boolean = () => true): Promise<T> {
+  async run<T>(
+    attempt: () => Promise<T>,
+    isSafe: (error: CliError) => boolean = () => true
+  ): Promise<T> {
     let deadline: number | undefined
     const result = await retry(attempt, {
       sleep: setTimeout,

@@ -104,7 +104,8 @@ export interface OptionValue {
 export function jsonArgument(text: string): OptionValue {
   // On Windows, the shell passes single quotes on. JSON never begins with one, so they can be removed.
   const json = text.trim().replace(/^['‘](.*)['’]$/s, '$1')
-  const ending = (reason: string) => (reason.startsWith('it is not JSON') ? `. ${jsonAdvice(json)}` : '.')
+  const ending = (reason: string) =>
+    reason.startsWith('it is not JSON') ? `. ${jsonAdvice(json)}` : '.'
   return { value: checked(() => parseJson(json, 'it'), ending) }
 }
 
@@ -169,10 +170,12 @@ export function isRepeatable({ parseArg }: Option): boolean {
 }
 
 /** The values of a repeatable option. One use may list several, separated by commas, spaces or line ends. */
-export const collectValues = repeatable((text: string, before: readonly string[] = []): string[] => [
-  ...before,
-  ...trimPasted(text).split(/[\s,;]+/)
-])
+export const collectValues = repeatable(
+  (text: string, before: readonly string[] = []): string[] => [
+    ...before,
+    ...trimPasted(text).split(/[\s,;]+/)
+  ]
+)
 
 /** Like `collectValues`, with a parser for each value. */
 export function eachArgument<T>(parse: (text: string) => T) {

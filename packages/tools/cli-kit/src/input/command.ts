@@ -63,7 +63,12 @@ export class Command extends BaseCommand {
   }
 
   /** Adds an option whose value is an integer. @param unset its default, for the description */
-  integer(flags: string, text: string, [min, max]: readonly [number, number], unset: string | number): this {
+  integer(
+    flags: string,
+    text: string,
+    [min, max]: readonly [number, number],
+    unset: string | number
+  ): this {
     const description = `${text} (${min} to ${max}; default: ${unset})`
     return this.option(flags, description, (typed) => integerArgument(typed, min, max))
   }
@@ -109,7 +114,11 @@ export class Command extends BaseCommand {
   }
 
   /** The action of a command that only reads a route. It prints the answer as `show` formats it, or with `--json` as it is. */
-  prints<Body>(terminal: Terminal, path: string, show: (body: Body, options: NodeOptions) => string): this {
+  prints<Body>(
+    terminal: Terminal,
+    path: string,
+    show: (body: Body, options: NodeOptions) => string
+  ): this {
     return this.action(async (options: NodeOptions) => {
       const body = await getJson<Body>(options, path)
       terminal.out(options.json ? JSON.stringify(body) : show(body, options))
@@ -119,7 +128,10 @@ export class Command extends BaseCommand {
   /** Like `withNode`, for commands that ask several nodes. @param unset the value without the option */
   withNodes(unset: Nodes = []): this {
     const node = new Option('--node <url>', 'HTTP address of a node to connect to; repeatable')
-    const collect = (text: string, before: Nodes) => [...(before === unset ? [] : before), nodeArgument(text)]
+    const collect = (text: string, before: Nodes) => [
+      ...(before === unset ? [] : before),
+      nodeArgument(text)
+    ]
     return this.#withTarget(node.argParser(repeatable(collect)).default(unset, DEFAULT_NODE))
   }
 
@@ -129,7 +141,10 @@ export class Command extends BaseCommand {
       '--token <token>',
       'access token, if the node requires one; @FILE reads it from a file'
     )
-    const file = new Option('--config <file>', 'JSON file that sets "node", "token" and "ca" (default: none)')
+    const file = new Option(
+      '--config <file>',
+      'JSON file that sets "node", "token" and "ca" (default: none)'
+    )
     this.addOption(node.env('HALLEY_NODE'))
       .addOption(token.argParser((text) => text.trim() || undefined).env('HALLEY_TOKEN'))
       .option(
@@ -151,7 +166,8 @@ export class Command extends BaseCommand {
       )
       .hook('preAction', () => {
         const { user, claims } = this.opts()
-        if (claims !== undefined && user === undefined) this.error("error: option '--claims' needs --user")
+        if (claims !== undefined && user === undefined)
+          this.error("error: option '--claims' needs --user")
       })
   }
 
@@ -182,7 +198,8 @@ export class Command extends BaseCommand {
 
   /** Ends the command if one of these flags was given. @param names as commander stores them: `dryRun` */
   refuseFlags(names: readonly string[], why: string): void {
-    const isGiven = (name: string) => names.includes(name) && this.getOptionValueSource(name) === 'cli'
+    const isGiven = (name: string) =>
+      names.includes(name) && this.getOptionValueSource(name) === 'cli'
     const flag = this.options.find((option) => isGiven(option.attributeName()))
     if (flag !== undefined) this.error(`error: option '${flag.long}' ${why}`)
   }

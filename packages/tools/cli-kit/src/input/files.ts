@@ -18,7 +18,9 @@ export async function readText(file: string, maxBytes = FILE_BYTES): Promise<str
 export async function readSecret(file: string): Promise<string> {
   const secret = await readText(file)
   if (secret.trim() !== '') return secret
-  throw new CliError('FILE_INVALID', `${file} is empty; it has to hold the secret of the cluster`, { file })
+  throw new CliError('FILE_INVALID', `${file} is empty; it has to hold the secret of the cluster`, {
+    file
+  })
 }
 
 /**
@@ -26,7 +28,9 @@ export async function readSecret(file: string): Promise<string> {
  * @throws CliError FILE_UNREADABLE, FILE_INVALID
  */
 export async function readToken(file: string): Promise<string> {
-  const lines = (await readText(file)).split(/[\r\n]+/).map((line) => line.replace(/(?:^|\s)#.*$/, '').trim())
+  const lines = (await readText(file))
+    .split(/[\r\n]+/)
+    .map((line) => line.replace(/(?:^|\s)#.*$/, '').trim())
   const token = lines
     .find((line) => line !== '')
     ?.split(/\s+/)
@@ -40,7 +44,10 @@ export async function readToken(file: string): Promise<string> {
  * @param onImport called with the path of each imported file
  * @throws CliError FILE_UNREADABLE, FILE_INVALID, CODE_INVALID
  */
-export async function readCode(file: string, onImport: (path: string) => void = () => {}): Promise<string> {
+export async function readCode(
+  file: string,
+  onImport: (path: string) => void = () => {}
+): Promise<string> {
   const { readObject, SourceError } = await import('@halley/aso')
   const text = await readText(file)
   // A pipe has no file extension to tell the language, and its imports are resolved from the working directory. JavaScript passes through

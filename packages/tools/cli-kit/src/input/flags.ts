@@ -26,7 +26,8 @@ export function readFlags<Table extends OptionTable>(
   table: Table,
   parsed: object
 ): { [Name in keyof Table]?: ValueOf<Table[Name]> } {
-  const given = ({ flag }: OptionRow): unknown => Reflect.get(parsed, new Option(flag).attributeName())
+  const given = ({ flag }: OptionRow): unknown =>
+    Reflect.get(parsed, new Option(flag).attributeName())
   const values = Object.entries(table).map(([name, row]) => [name, given(row)])
   return Object.fromEntries(values.filter(([, value]) => value !== undefined))
 }
@@ -72,7 +73,9 @@ export function flagOf(row: OptionRow, table: OptionTable, unset = row.default):
       const [min, max] = row.range
       // A range that begins at 0 describes a limit that can be switched off. On the command line, that 0 is written `off`.
       if (min > 0)
-        return flag(row.text, `${min} to ${max}`).argParser((text) => integerArgument(text, min, max))
+        return flag(row.text, `${min} to ${max}`).argParser((text) =>
+          integerArgument(text, min, max)
+        )
       return flag(row.text, `1 to ${max}, or off`).argParser((text) =>
         /^\s*off\s*$/i.test(text) ? 0 : integerArgument(text, 1, max)
       )

@@ -50,7 +50,8 @@ export async function* textOf(source: AsyncIterable<Uint8Array>): AsyncGenerator
   const decoder = new TextDecoder('utf-8', { fatal: true })
   for await (const bytes of source) {
     // UTF-16 without a byte order mark is valid UTF-8 full of NULs.
-    if (bytes.includes(0)) throw Object.assign(new TypeError('the text has a NUL'), { code: NOT_TEXT })
+    if (bytes.includes(0))
+      throw Object.assign(new TypeError('the text has a NUL'), { code: NOT_TEXT })
     yield decoder.decode(bytes, { stream: true })
   }
   yield decoder.decode()

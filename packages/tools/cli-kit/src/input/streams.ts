@@ -61,7 +61,9 @@ export async function resolveLinks(file: string): Promise<string> {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
     const target = await readlink(file).catch(() => undefined)
-    return target === undefined ? file : resolveLinks(resolve(await realpath(dirname(file)), target))
+    return target === undefined
+      ? file
+      : resolveLinks(resolve(await realpath(dirname(file)), target))
   }
 }
 

@@ -13,7 +13,8 @@ import { ModelError, parseJson, type Value } from '@halley/model'
 export function typedValue(text: string): Value | undefined {
   if (text === '') return undefined
   const trimmed = text.trim()
-  if (/^(?:[[{"'`]|new (?:Date|Map|Set)\()/.test(text)) return exactJson(asJson(trimmed), 'the value')
+  if (/^(?:[[{"'`]|new (?:Date|Map|Set)\()/.test(text))
+    return exactJson(asJson(trimmed), 'the value')
   try {
     return exactJson(trimmed, 'the value')
   } catch (error) {

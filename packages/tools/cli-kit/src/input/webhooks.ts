@@ -17,7 +17,9 @@ export function webhooksOption(): Option {
  * Reads the file of destinations. The paths in it are relative to its own folder.
  * @throws CliError FILE_UNREADABLE, FILE_INVALID
  */
-export async function readWebhooks(file: string | undefined): Promise<Pick<CreateNodeOptions, 'webhooks'>> {
+export async function readWebhooks(
+  file: string | undefined
+): Promise<Pick<CreateNodeOptions, 'webhooks'>> {
   if (file === undefined) return {}
   const text = await readText(file)
   const located = (name: string, value: unknown): unknown =>

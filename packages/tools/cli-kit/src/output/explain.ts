@@ -19,7 +19,9 @@ function describe(error: unknown): ErrorDescription {
   const { code, details } = error as { code?: unknown; details?: object }
   const message = (error instanceof Error ? error.message : String(error)).replace(/\s*\n\s*/g, ' ')
   if (typeof code !== 'string') return { code: 'INTERNAL', message: `unexpected: ${message}` }
-  const advice = ADVICE.find(({ codes, pattern }) => codes.includes(code) && pattern.test(message))?.advice
+  const advice = ADVICE.find(
+    ({ codes, pattern }) => codes.includes(code) && pattern.test(message)
+  )?.advice
   return { ...details, code, message, ...(advice === undefined ? {} : { advice }) }
 }
 
@@ -33,7 +35,9 @@ function sentence(error: unknown): string {
 function placeOfThrow(error: unknown): string {
   if (!isFromMethod(error)) return ''
   const { file, line, column } = (error as { details: Record<string, unknown> }).details
-  return file === undefined || line === undefined ? '' : printableLine(`, at ${file}:${line}:${column}`)
+  return file === undefined || line === undefined
+    ? ''
+    : printableLine(`, at ${file}:${line}:${column}`)
 }
 
 interface Advice {
@@ -56,7 +60,11 @@ const missing = (names: string, advice: string): Advice =>
   thrown(new RegExp(`ReferenceError: '(?:${names})' is not defined`), advice)
 
 /** For code that does not load. */
-const unloadable = (pattern: RegExp, advice: string): Advice => ({ codes: ['CODE_INVALID'], pattern, advice })
+const unloadable = (pattern: RegExp, advice: string): Advice => ({
+  codes: ['CODE_INVALID'],
+  pattern,
+  advice
+})
 
 /** For values that cannot be stored. */
 const unstorable = (pattern: RegExp, advice: string): Advice => ({ codes: VALUES, pattern, advice })
@@ -72,7 +80,10 @@ const ADVICE: readonly Advice[] = [
   ),
   missing('module|exports', 'write the object as an ES module: export default { … }'),
   missing('require', NO_IMPORTS),
-  missing('Buffer', 'use Uint8Array for bytes, with its toBase64 and toHex, and TextEncoder for text'),
+  missing(
+    'Buffer',
+    'use Uint8Array for bytes, with its toBase64 and toHex, and TextEncoder for text'
+  ),
   missing(
     'Intl|crypto',
     'only bundles have it; put or deploy the file again with this version of the command, or with readObject. A workflow has no Intl'
@@ -85,7 +96,10 @@ const ADVICE: readonly Advice[] = [
     'process|global|window|document|navigator',
     'handlers have only JavaScript itself, `comet` and `local`, but nothing of Node or browsers'
   ),
-  missing("[^']+", 'read properties of the object as this.NAME, and those of the replica as local.NAME'),
+  missing(
+    "[^']+",
+    'read properties of the object as this.NAME, and those of the replica as local.NAME'
+  ),
   thrown(
     /TypeError: cannot (?:read|set) property '[^']*' of undefined/,
     'if that was `this`: arrow functions have no `this`, so write onGet() { … }'

@@ -2,7 +2,9 @@
 import type { Usage } from '@halley/model'
 
 /** Rows of a label and a text, in two columns. Each stays in one line. Rows without text are omitted. */
-export function aligned(rows: readonly (readonly [label: string, text: string | undefined])[]): string {
+export function aligned(
+  rows: readonly (readonly [label: string, text: string | undefined])[]
+): string {
   const shown = rows.filter((row): row is readonly [string, string] => row[1] !== undefined)
   const width = Math.max(0, ...shown.map(([label]) => label.length))
   return shown
@@ -24,7 +26,10 @@ export function columns(given: readonly (readonly string[])[]): string {
 }
 
 /** Joins the parts that are present, so that a list can have optional ones: `count > 0 && 'some'`. */
-export function joinPresent(parts: readonly (string | false | undefined)[], separator = '\n'): string {
+export function joinPresent(
+  parts: readonly (string | false | undefined)[],
+  separator = '\n'
+): string {
   return parts.filter((part) => typeof part === 'string').join(separator)
 }
 
@@ -44,7 +49,9 @@ export function wrapped(items: readonly string[], characters: number): string[] 
 export function nearestLimit(
   shares: readonly { readonly limit: string; readonly used: number; readonly allowed: number }[]
 ): string {
-  const { limit, used, allowed } = shares.reduce((a, b) => (b.used / b.allowed > a.used / a.allowed ? b : a))
+  const { limit, used, allowed } = shares.reduce((a, b) =>
+    b.used / b.allowed > a.used / a.allowed ? b : a
+  )
   return `${limit}, at ${Math.floor((100 * used) / allowed)} % of its limit`
 }
 
@@ -55,7 +62,10 @@ export function showUsage({ instructions, steps, memory }: Usage): string | unde
 }
 
 /** The row that names a state: by its revision if the object is ordered, or else by its versions. */
-export function versionRow(revision: unknown, versions: readonly unknown[]): [string, string | undefined] {
+export function versionRow(
+  revision: unknown,
+  versions: readonly unknown[]
+): [string, string | undefined] {
   return revision === undefined
     ? ['version', versions.join(', ') || undefined]
     : ['revision', String(revision)]
@@ -106,7 +116,10 @@ const UNPRINTABLE = new RegExp(
  * JSON keeps its meaning. Commands need not call this: `guarded` does.
  */
 export function printable(text: string): string {
-  return text.replace(UNPRINTABLE, (found, flag?: string) => flag ?? found.split('').map(escapeOf).join(''))
+  return text.replace(
+    UNPRINTABLE,
+    (found, flag?: string) => flag ?? found.split('').map(escapeOf).join('')
+  )
 }
 
 function escapeOf(codeUnit: string): string {

@@ -30,7 +30,9 @@ export function processTerminal(): Terminal {
   return {
     ...(isInteractive ? { confirm } : {}),
     ...(process.stderr.isTTY === true ? { status } : {}),
-    ...(process.stdout.isTTY === true ? {} : { pipe: (text: string) => process.stdout.write(text) }),
+    ...(process.stdout.isTTY === true
+      ? {}
+      : { pipe: (text: string) => process.stdout.write(text) }),
     input: process.stdin,
     out: (text) => process.stdout.write(`${text}\n`),
     err: (text) => process.stderr.write(`${text}\n`),

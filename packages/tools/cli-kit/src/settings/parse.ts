@@ -28,18 +28,28 @@ export function parseSettings(text: string, file: string): Setting[] {
   function literal(node: Node | null, line: number): unknown {
     if (node?.type === 'StringLiteral' && LONE_BACKSLASH.test(String(node.extra?.raw)))
       throw invalid(line, backslashes)
-    if (node?.type === 'StringLiteral' || node?.type === 'NumericLiteral' || node?.type === 'BooleanLiteral')
+    if (
+      node?.type === 'StringLiteral' ||
+      node?.type === 'NumericLiteral' ||
+      node?.type === 'BooleanLiteral'
+    )
       return node.value
     if (node?.type === 'NullLiteral') return null
-    if (node?.type === 'UnaryExpression' && node.operator === '-' && node.argument.type === 'NumericLiteral')
+    if (
+      node?.type === 'UnaryExpression' &&
+      node.operator === '-' &&
+      node.argument.type === 'NumericLiteral'
+    )
       return -node.argument.value
     // No setting takes an object, so its content is not read. The flag's parser refuses it.
     if (node?.type === 'ObjectExpression') return {}
-    if (node?.type === 'ArrayExpression') return node.elements.map((one) => literal(one as Node, line))
+    if (node?.type === 'ArrayExpression')
+      return node.elements.map((one) => literal(one as Node, line))
     throw invalid(line, 'a value is text in double quotes, a number, true, false, or a list')
   }
 
-  if (text.trim() === '') throw new CliError('FILE_INVALID', `${file} is empty; write {} for no settings`)
+  if (text.trim() === '')
+    throw new CliError('FILE_INVALID', `${file} is empty; write {} for no settings`)
   let root: Node
   try {
     root = parseExpression(text)
@@ -53,7 +63,8 @@ export function parseSettings(text: string, file: string): Setting[] {
       `it is not JSON at column ${column + 1}; a comma, a quote or a bracket may be missing`
     )
   }
-  if (root.type !== 'ObjectExpression') throw invalid(1, 'the settings are one JSON object, in { and }')
+  if (root.type !== 'ObjectExpression')
+    throw invalid(1, 'the settings are one JSON object, in { and }')
   const names = new Set<string>()
   return root.properties.map((property) => {
     const line = lineOf(property)
@@ -61,8 +72,15 @@ export function parseSettings(text: string, file: string): Setting[] {
       throw invalid(line, 'a setting is written "name": value')
     const { key, value } = property
     const name = key.type === 'Identifier' ? key.name : String(literal(key as Node, line))
-    if (names.has(name)) throw invalid(line, `the setting ${JSON.stringify(name.slice(0, 64))} is repeated`)
+    if (names.has(name))
+      throw invalid(line, `the setting ${JSON.stringify(name.slice(0, 64))} is repeated`)
     names.add(name)
-    return { name, value: literal(value as Node, line), line, start: value.start ?? 0, end: value.end ?? 0 }
+    return {
+      name,
+      value: literal(value as Node, line),
+      line,
+      start: value.start ?? 0,
+      end: value.end ?? 0
+    }
   })
 }

@@ -59,7 +59,8 @@ async function apply(command: Command, flags: readonly Option[], file: string): 
     const name = flag.attributeName()
     given[name] = value
     const source = command.getOptionValueSource(name)
-    if (source !== 'cli' && source !== 'env') command.setOptionValueWithSource(name, value, 'config')
+    if (source !== 'cli' && source !== 'env')
+      command.setOptionValueWithSource(name, value, 'config')
   }
   // A node must find its data whatever the working directory is.
   const data = flags.find((flag) => flag.name() === 'data')
@@ -91,7 +92,9 @@ function parsedBy(flag: Option, value: unknown, folder: string): unknown {
   const items: unknown[] = isList && Array.isArray(value) ? value : [value]
   const parse = (before: unknown, item: unknown): unknown => {
     if (typeof item !== 'string' && typeof item !== 'number')
-      throw new InvalidArgumentError(`Write one text or number${isList ? ', or a list of them' : ''}.`)
+      throw new InvalidArgumentError(
+        `Write one text or number${isList ? ', or a list of them' : ''}.`
+      )
     const text = located(flag, String(item), folder)
     return flag.parseArg === undefined ? text : flag.parseArg(text, before ?? flag.defaultValue)
   }

@@ -33,7 +33,14 @@ const PREFIX = /^halley_/i
 
 /** For the flags that protect a node: other names that an operator may guess for their variables. */
 const GUESSES: Readonly<Record<string, readonly string[]>> = {
-  'secret-file': ['secret', 'secrets', 'secret-key', 'secret-path', 'cluster-secret', 'shared-secret'],
+  'secret-file': [
+    'secret',
+    'secrets',
+    'secret-key',
+    'secret-path',
+    'cluster-secret',
+    'shared-secret'
+  ],
   tokens: ['tokens-file', 'tokens-path', 'http-tokens'],
   'tls-cert': ['tls', 'tls-cert-file', 'tls-certificate', 'tls-key', 'tls-key-file'],
   revoke: ['revoked-keys'],
@@ -43,11 +50,17 @@ const GUESSES: Readonly<Record<string, readonly string[]>> = {
 /** For a command that asks a node. With a misspelt HALLEY_NODE, it would act on the node of this machine. */
 export function clientVariableFaults(command: Command, env: NodeJS.ProcessEnv): string[] {
   const flags = command.options.filter(({ envVar }) => envVar !== undefined)
-  return flags.some(({ envVar }) => envVar === 'HALLEY_NODE') ? variableFaults(command, env, flags) : []
+  return flags.some(({ envVar }) => envVar === 'HALLEY_NODE')
+    ? variableFaults(command, env, flags)
+    : []
 }
 
 /** Names each unknown variable that resembles one of the flags. No value is quoted: it may be a secret. */
-export function variableFaults(command: Command, env: NodeJS.ProcessEnv, flags = command.options): string[] {
+export function variableFaults(
+  command: Command,
+  env: NodeJS.ProcessEnv,
+  flags = command.options
+): string[] {
   const known = [...FLAG_VARIABLES, ...Object.keys(ENVIRONMENT)]
   return Object.keys(env).flatMap((name) => {
     // Windows ignores the case of a variable's name.

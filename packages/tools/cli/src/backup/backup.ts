@@ -62,7 +62,11 @@ const RECENT_MS = 6 * 3_600_000
 const ROOM_IN_BACKUPS = 2
 
 /** @throws CliError the first failure of a node, FOLDER_IN_USE, NAME_TAKEN, FILE_UNWRITABLE */
-export async function backUp(folder: string, options: BackupOptions, terminal: Terminal): Promise<void> {
+export async function backUp(
+  folder: string,
+  options: BackupOptions,
+  terminal: Terminal
+): Promise<void> {
   try {
     const unlock = await lockFolder(folder, () =>
       printWarning(terminal, options, `waiting for another backup that is writing to ${folder}`)
@@ -126,7 +130,10 @@ class BackupRun {
     }
   }
 
-  async #attempt({ node }: Target & { readonly node: string }, step: () => Promise<void>): Promise<void> {
+  async #attempt(
+    { node }: Target & { readonly node: string },
+    step: () => Promise<void>
+  ): Promise<void> {
     await step().catch((error: CliError) => this.#failures.set(node, error))
   }
 
@@ -196,7 +203,10 @@ class BackupRun {
 
   /** Whether the backup is recent, and all its copies are from nodes of this cluster. */
   #mayMix(backup: Backup): boolean {
-    return isRecent(backup) && nodesIn(backup).every((id) => this.#targets.has(id) || this.#known.has(id))
+    return (
+      isRecent(backup) &&
+      nodesIn(backup).every((id) => this.#targets.has(id) || this.#known.has(id))
+    )
   }
 
   /**
@@ -243,7 +253,9 @@ class BackupRun {
     const failed = [...this.#failures.keys()]
     const advice = [
       ...(isInPlace ? [] : [`${this.#folder} still holds the earlier backup`]),
-      ...(this.#copies.size === 0 ? [] : [`not copied: ${failed.join(', ')}; to continue, add --resume`])
+      ...(this.#copies.size === 0
+        ? []
+        : [`not copied: ${failed.join(', ')}; to continue, add --resume`])
     ]
     throw advice.length === 0 ? failure : resumable(failure, advice.join('; '), { failed })
   }
@@ -253,7 +265,9 @@ class BackupRun {
     await this.#cut.end()
     // A finished backup that gains no copy is as whole as it was, even if the cluster has grown since.
     const isUnchanged =
-      !earlier.isIncomplete && this.#continues(earlier) && this.#copies.size === earlier.copies.length
+      !earlier.isIncomplete &&
+      this.#continues(earlier) &&
+      this.#copies.size === earlier.copies.length
     const needed = isUnchanged ? earlier.needed : this.#neededCopies()
     const backup = { ...this.#unfinished(), needed, isIncomplete: false }
     const flaws = await flawsOf(backup)
@@ -261,7 +275,8 @@ class BackupRun {
     if (isContinued) await this.#swap(backup)
     else await this.#replace(earlier, backup, flaws)
     // A command that only continues a backup has set none aside, so the script may still rely on the last one.
-    const isNeeded = (aside: Backup) => (isContinued ? this.#mustKeep(aside) : this.#omitsPeerOf(aside))
+    const isNeeded = (aside: Backup) =>
+      isContinued ? this.#mustKeep(aside) : this.#omitsPeerOf(aside)
     for (const path of replaced) {
       const aside = ownBackup(path)
       if (!isNeeded(aside) && (await this.#isOutdated(aside))) await this.#prune(path)
@@ -270,7 +285,9 @@ class BackupRun {
     for (const flaw of flaws) this.#say(`a restore of this backup will not be whole: ${flaw}`)
     const others = this.#connected.difference(this.#copies).size
     if (others > 0 && !this.#options.json)
-      this.#terminal.err(`halley: nodes that are not in this backup: ${others}; --node names further ones`)
+      this.#terminal.err(
+        `halley: nodes that are not in this backup: ${others}; --node names further ones`
+      )
   }
 
   /**
@@ -307,7 +324,8 @@ class BackupRun {
     if (flaws === undefined) return
     const replaced = await survey(ownBackup(path))
     const isBetter = (replaced.flaws ?? []).length < flaws.length
-    if (!isBetter && (await this.#covers(backup, replaced.databases))) await discard(this.#folder, path)
+    if (!isBetter && (await this.#covers(backup, replaced.databases)))
+      await discard(this.#folder, path)
   }
 
   /**
@@ -366,7 +384,9 @@ class BackupRun {
 
   async #swap(notes: Backup, aside?: Aside): Promise<void> {
     const copies = [...this.#copies.keys()]
-    const retired = ownCopies(this.#folder).filter((id) => this.#copies.get(id) !== join(this.#folder, id))
+    const retired = ownCopies(this.#folder).filter(
+      (id) => this.#copies.get(id) !== join(this.#folder, id)
+    )
     await swap(this.#folder, { notes, copies, retired, aside })
     for (const id of copies) this.#copies.set(id, join(this.#folder, id))
     this.#report()
@@ -377,7 +397,9 @@ class BackupRun {
       // After a failure, the copy may still be in the draft.
       const drafted = join(this.#draft, id)
       const path = hasDatabase(drafted) ? drafted : join(this.#folder, id)
-      this.#terminal.out(this.#options.json ? JSON.stringify({ node: id, path }) : `${verb} ${id} to ${path}`)
+      this.#terminal.out(
+        this.#options.json ? JSON.stringify({ node: id, path }) : `${verb} ${id} to ${path}`
+      )
     }
   }
 

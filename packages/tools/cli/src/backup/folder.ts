@@ -135,7 +135,8 @@ export function readBackup(folder: string): Backup {
 }
 
 function plannedBackup(folder: string, { notes, copies }: Plan): Backup {
-  const placeOf = (name: string) => (hasDatabase(join(draftOf(folder), name)) ? draftOf(folder) : folder)
+  const placeOf = (name: string) =>
+    hasDatabase(join(draftOf(folder), name)) ? draftOf(folder) : folder
   return { ...notes, copies: copies.map((name) => join(placeOf(name), name)) }
 }
 
@@ -143,7 +144,8 @@ function settledBackup(folder: string): Backup {
   let names: string[]
   try {
     names =
-      readText(join(folder, 'COPIES'))?.split(/\s+/) ?? (hasDatabase(folder) ? ['.'] : readdirSync(folder))
+      readText(join(folder, 'COPIES'))?.split(/\s+/) ??
+      (hasDatabase(folder) ? ['.'] : readdirSync(folder))
   } catch (error) {
     const message = `cannot read ${folder}: ${(error as Error).message}`
     throw new CliError('FILE_UNREADABLE', message, { file: folder }, error)
@@ -165,7 +167,9 @@ function settledBackup(folder: string): Backup {
     .sort()
     .at(-1)
   const advice = latest === undefined ? '' : `; name one of its files, such as ${latest}`
-  throw new CliError('FILE_UNREADABLE', `there is no backup in ${folder}${advice}`, { file: folder })
+  throw new CliError('FILE_UNREADABLE', `there is no backup in ${folder}${advice}`, {
+    file: folder
+  })
 }
 
 /** Whether the folder has the draft of a backup that has not taken effect. */
@@ -191,9 +195,11 @@ export async function finishSwap(folder: string): Promise<void> {
   if (aside !== undefined) await writeNotes(bin, aside.notes)
   for (const name of retired) {
     const isReplaced = copies.includes(name) && !isInDraft(name)
-    if (!isReplaced && existsSync(join(folder, name))) await move(join(folder, name), join(bin, name))
+    if (!isReplaced && existsSync(join(folder, name)))
+      await move(join(folder, name), join(bin, name))
   }
-  for (const name of copies.filter(isInDraft)) await move(join(draftOf(folder), name), join(folder, name))
+  for (const name of copies.filter(isInDraft))
+    await move(join(draftOf(folder), name), join(folder, name))
   if (aside === undefined || REPLACED.test(aside.name)) await returnUserFiles(bin, folder)
   const hasOthers = databasesIn(folder).some((name) => !copies.includes(name))
   await writeText(join(folder, 'COPIES'), hasOthers ? copies.join('\n') : undefined)
@@ -215,8 +221,12 @@ function userFilesIn(copy: string): string[] {
 }
 
 /** The marker is the first to come, and the last to go. */
-export async function writeNotes(folder: string, { cut, needed, isIncomplete }: Notes): Promise<void> {
-  if (isIncomplete) await writeText(markerOf(folder), 'Finish this backup with halley backup --resume.')
+export async function writeNotes(
+  folder: string,
+  { cut, needed, isIncomplete }: Notes
+): Promise<void> {
+  if (isIncomplete)
+    await writeText(markerOf(folder), 'Finish this backup with halley backup --resume.')
   await writeText(join(folder, 'CUT'), cut)
   await writeText(join(folder, 'NEEDED'), needed > 1 ? String(needed) : undefined)
   if (!isIncomplete) await writeText(markerOf(folder), undefined)

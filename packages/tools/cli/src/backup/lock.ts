@@ -14,13 +14,21 @@ const RETRY_MS = 200
  * @param onWait called once if another backup has the lock
  * @throws CliError FOLDER_IN_USE
  */
-export async function lockFolder(folder: string, onWait: () => void, waitMs = WAIT_MS, now = steadyMs) {
+export async function lockFolder(
+  folder: string,
+  onWait: () => void,
+  waitMs = WAIT_MS,
+  now = steadyMs
+) {
   const until = now() + waitMs
   for (let attempt = 0; ; attempt++) {
     const release = await tryLock(workOf(folder))
     if (release !== undefined) return () => unlock(folder, release)
     if (now() >= until)
-      throw new CliError('FOLDER_IN_USE', `another backup is writing to ${folder}; nothing was changed`)
+      throw new CliError(
+        'FOLDER_IN_USE',
+        `another backup is writing to ${folder}; nothing was changed`
+      )
     if (attempt === 0) onWait()
     // Two that begin together may both be refused, so their pauses differ.
     await setTimeout(RETRY_MS * (0.5 + Math.random()))

@@ -51,5 +51,7 @@ export async function databasesOf({ copies }: Backup): Promise<Set<string>> {
 
 /** Changes when one of the copies is replaced or removed. */
 export function fingerprintOf({ copies }: Backup): string {
-  return copies.map((copy) => statSync(join(copy, 'halley.mdb'), { throwIfNoEntry: false })?.ino).join()
+  return copies
+    .map((copy) => statSync(join(copy, 'halley.mdb'), { throwIfNoEntry: false })?.ino)
+    .join()
 }

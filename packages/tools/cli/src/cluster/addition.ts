@@ -37,7 +37,14 @@ const OWN = ['zone', 'weight', 'http-admin', 'http-host', 'bittorrent', 'pkarr',
 /** Settings for one start of one node. */
 const ONCE = ['moved', 'refill', 'rejoin', 'compact']
 /** Settings that name files which all nodes have. */
-const SHARED_FILES = ['secret-file', 'tokens', 'jwt-keys', 'page-options', 'webhooks', 'tracker-object']
+const SHARED_FILES = [
+  'secret-file',
+  'tokens',
+  'jwt-keys',
+  'page-options',
+  'webhooks',
+  'tracker-object'
+]
 
 /** @param given the new node's host; undefined for this machine @throws CliError FILE_UNREADABLE, FILE_INVALID, REQUEST_INVALID */
 export async function addition(
@@ -50,7 +57,9 @@ export async function addition(
   const model = members.at(-1) as Member
   const host = given ?? LOOPBACK
   if (isLoopback(host) !== isLoopback(model.host)) {
-    const why = isLoopback(host) ? 'name the machine of the new node' : `${host} could not reach them`
+    const why = isLoopback(host)
+      ? 'name the machine of the new node'
+      : `${host} could not reach them`
     const message = `the nodes in ${cluster} have addresses such as ${model.host}, so ${why}`
     throw new CliError('REQUEST_INVALID', message)
   }
@@ -65,7 +74,10 @@ export async function addition(
   const origins = (isDirect && page?.origins) || []
 
   const changes = new Map<string, string>()
-  const extend = async (path: string, lists: Readonly<Record<string, readonly string[]>>): Promise<void> => {
+  const extend = async (
+    path: string,
+    lists: Readonly<Record<string, readonly string[]>>
+  ): Promise<void> => {
     const file = join(cluster, path)
     if (!existsSync(file)) return
     const text = await readText(file)
@@ -78,23 +90,33 @@ export async function addition(
   await extend('client.json', { node: urls })
   await extend('halley.json', { nodes: urls })
   for (const member of members) {
-    await extend(join(member.folder, 'node.json'), { bootstrap: [dialled], 'allow-origin': origins })
+    await extend(join(member.folder, 'node.json'), {
+      bootstrap: [dialled],
+      'allow-origin': origins
+    })
     await extend(join(member.folder, 'halley.json'), { nodes: urls })
   }
 
   const files = new Map([['node.json', json(settingsFor(addresses, members, origins))]])
-  for (const name of SHARED_FILES.flatMap((setting) => listOf(model.settings[setting])).filter(isInFolder)) {
+  for (const name of SHARED_FILES.flatMap((setting) => listOf(model.settings[setting])).filter(
+    isInFolder
+  )) {
     const path = join(model.folder, name)
     files.set(name, changes.get(path) ?? (await readText(join(cluster, path))))
   }
   if (tls) {
-    const { cert, key } = await selfSigned(`${model.settings.cluster ?? 'halley'} ${folder}`, host, now)
+    const { cert, key } = await selfSigned(
+      `${model.settings.cluster ?? 'halley'} ${folder}`,
+      host,
+      now
+    )
     files.set('cert.pem', cert).set('key.pem', key)
     const trusted = join(cluster, 'certificates.pem')
     const earlier = existsSync(trusted) ? `${(await readText(trusted)).trimEnd()}\n` : ''
     changes.set('certificates.pem', earlier + cert)
   }
-  const proxyNote = "Add the address of the new node's proxy to the files client.json and halley.json."
+  const proxyNote =
+    "Add the address of the new node's proxy to the files client.json and halley.json."
   const notes = [...(isDirect ? [] : [proxyNote]), ...notesOn(model, members.length + 1)]
   return { folder, host, files, changes, addresses, notes }
 }
@@ -105,7 +127,9 @@ function settingsFor(
   origins: readonly string[]
 ): Settings {
   const { settings } = members.at(-1) as Member
-  const shared = Object.entries(settings).filter(([name]) => !OWN.includes(name) && !ONCE.includes(name))
+  const shared = Object.entries(settings).filter(
+    ([name]) => !OWN.includes(name) && !ONCE.includes(name)
+  )
   return {
     ...Object.fromEntries(shared),
     data: 'data',
@@ -145,7 +169,9 @@ async function readMembers(cluster: string): Promise<Member[]> {
     throw new CliError('FILE_UNREADABLE', message, { file: cluster })
   }
   folders.sort((a, b) => numberOf(a) - numberOf(b))
-  return Promise.all(folders.map((folder) => readMember(join(cluster, folder, 'node.json'), folder)))
+  return Promise.all(
+    folders.map((folder) => readMember(join(cluster, folder, 'node.json'), folder))
+  )
 }
 
 async function readMember(file: string, folder: string): Promise<Member> {
@@ -157,14 +183,19 @@ async function readMember(file: string, folder: string): Promise<Member> {
     (at) => Number(/:(\d+)\/?$/.exec(String(at))?.[1]) || undefined
   )
   if (host === undefined || /^[0.:]+$/.test(host) || port === undefined)
-    throw invalidInput(file, 'has to say where its node is reached: in "http", and in "announce" or "listen"')
+    throw invalidInput(
+      file,
+      'has to say where its node is reached: in "http", and in "announce" or "listen"'
+    )
   return { folder, settings, host, dialled, port, peerPort: Number(peerPort), pagePort }
 }
 
 /** The cluster's first ports, or the next ones that no node of that machine has. */
 function freePorts(members: readonly Member[], host: string, wanted: Partial<Ports>): Ports {
   const neighbours = members.filter((member) => member.host === host)
-  const taken = new Set(neighbours.flatMap(({ port, peerPort, pagePort }) => [port, peerPort, pagePort]))
+  const taken = new Set(
+    neighbours.flatMap(({ port, peerPort, pagePort }) => [port, peerPort, pagePort])
+  )
   const choose = (kind: keyof Ports): number => {
     let port = wanted[kind] ?? Math.min(...members.flatMap((member) => member[kind] ?? []))
     if (wanted[kind] !== undefined && taken.has(port))

@@ -52,7 +52,9 @@ export interface ClusterPlan extends Ports, Transports {
 export async function clusterFiles(plan: ClusterPlan): Promise<Map<string, string>> {
   const { name, hosts, tls, classes, pagePort } = plan
   const certificates = tls
-    ? await Promise.all(hosts.map((host, at) => selfSigned(`${name} node-${at + 1}`, host, plan.now)))
+    ? await Promise.all(
+        hosts.map((host, at) => selfSigned(`${name} node-${at + 1}`, host, plan.now))
+      )
     : []
   const nodes = hosts.map((host, at) => {
     const offset = hosts.slice(0, at).filter((other) => other === host).length
@@ -61,9 +63,15 @@ export async function clusterFiles(plan: ClusterPlan): Promise<Map<string, strin
       peerPort: plan.peerPort + offset,
       pagePort: pagePort && pagePort + offset
     }
-    return { folder: `node-${at + 1}`, certificate: certificates[at], ...addressesOf(host, ports, plan) }
+    return {
+      folder: `node-${at + 1}`,
+      certificate: certificates[at],
+      ...addressesOf(host, ports, plan)
+    }
   })
-  const [secret, operate, monitor, call] = [32, 24, 24, 24].map((bytes) => randomBytes(bytes).toString('hex'))
+  const [secret, operate, monitor, call] = [32, 24, 24, 24].map((bytes) =>
+    randomBytes(bytes).toString('hex')
+  )
   const tokens = [
     `operate ${operate}`,
     `monitor ${monitor}    # for Prometheus`,
@@ -152,7 +160,9 @@ export function hostArgument(typed: string): string {
 }
 
 function originsOf(url: string): string[] {
-  return [...new Set([url, url.replace('//127.0.0.1:', '//localhost:')].map((one) => new URL(one).origin))]
+  return [
+    ...new Set([url, url.replace('//127.0.0.1:', '//localhost:')].map((one) => new URL(one).origin))
+  ]
 }
 
 export function json(value: object): string {

@@ -21,9 +21,13 @@ export async function writeFolder(
   const paths = [folder, ...replaced.keys()]
   try {
     if (existsSync(folder) && (await readdir(folder)).length > 0)
-      throw new CliError('NAME_TAKEN', `${folder} exists already; move it away, or choose another folder`, {
-        path: folder
-      })
+      throw new CliError(
+        'NAME_TAKEN',
+        `${folder} exists already; move it away, or choose another folder`,
+        {
+          path: folder
+        }
+      )
     for (const [name, text] of files) {
       const file = join(draftOf(folder), name)
       await mkdir(dirname(file), { recursive: true, mode: 0o700 })

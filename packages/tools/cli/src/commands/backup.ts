@@ -17,7 +17,8 @@ export function addBackup(program: Command, terminal: Terminal): void {
       'halley backup monday --node http://127.0.0.1:7070 --node http://127.0.0.1:7071'
     )
     .action(async (folder: string, options: BackupOptions) => {
-      if (await isStream(folder)) command.error('error: a backup is a folder; halley export writes to pipes')
+      if (await isStream(folder))
+        command.error('error: a backup is a folder; halley export writes to pipes')
       await backUp(folder, options, terminal)
     })
 }

@@ -68,29 +68,32 @@ export function addCall(program: Command, terminal: Terminal): void {
       'halley call seats concert-7 free --watch',
       "halley call products '{sku}' create --each products.csv --types price=number"
     )
-    .action(async (name: string, id: string, method: string, typed: string[], options: CallCommand) => {
-      if (method === '') command.error("error: argument 'method' is empty")
-      const { each } = options
-      if (each !== undefined) {
-        if (options.progress === undefined && (await isStream(each)))
-          command.error('error: a load from a pipe needs --progress, so that it can be continued')
-        // Fields are blanked, not left out, so that an error has the right number of its argument.
-        const blanked = typed.map((text) => (fieldOf(text) ? '' : text))
-        const constants = methodArguments(command, blanked)
-        const args = typed.map((text, at) => {
-          const field = fieldOf(text)
-          return field === undefined ? { value: constants[at] ?? null } : { field }
-        })
-        return load({ name, id, method, args }, { ...options, each }, terminal)
+    .action(
+      async (name: string, id: string, method: string, typed: string[], options: CallCommand) => {
+        if (method === '') command.error("error: argument 'method' is empty")
+        const { each } = options
+        if (each !== undefined) {
+          if (options.progress === undefined && (await isStream(each)))
+            command.error('error: a load from a pipe needs --progress, so that it can be continued')
+          // Fields are blanked, not left out, so that an error has the right number of its argument.
+          const blanked = typed.map((text) => (fieldOf(text) ? '' : text))
+          const constants = methodArguments(command, blanked)
+          const args = typed.map((text, at) => {
+            const field = fieldOf(text)
+            return field === undefined ? { value: constants[at] ?? null } : { field }
+          })
+          return load({ name, id, method, args }, { ...options, each }, terminal)
+        }
+        command.refuseFlags(['types', 'progress', 'repeatUnknown'], 'needs --each')
+        const path = classPath(name, id, method)
+        const args = toJson(methodArguments(command, typed))
+        if (options.watch)
+          return watch(withQuery(path, { args: JSON.stringify(args) }), options, terminal)
+        const { body } = await askUntilAnswered(options, { method: 'POST', path, body: args })
+        if (options.json) terminal.out(JSON.stringify(body))
+        else printValue(terminal, body.value)
       }
-      command.refuseFlags(['types', 'progress', 'repeatUnknown'], 'needs --each')
-      const path = classPath(name, id, method)
-      const args = toJson(methodArguments(command, typed))
-      if (options.watch) return watch(withQuery(path, { args: JSON.stringify(args) }), options, terminal)
-      const { body } = await askUntilAnswered(options, { method: 'POST', path, body: args })
-      if (options.json) terminal.out(JSON.stringify(body))
-      else printValue(terminal, body.value)
-    })
+    )
 }
 
 function typesArgument(text: string, before: ColumnTypes = new Map()): ColumnTypes {
@@ -99,7 +102,9 @@ function typesArgument(text: string, before: ColumnTypes = new Map()): ColumnTyp
     const [, column, typed] = /^\s*(.+?)\s*=\s*(\S+)\s*$/.exec(part) ?? []
     const type = COLUMN_TYPES.find((one) => one === typed?.toLowerCase())
     if (column === undefined || type === undefined)
-      throw new InvalidArgumentError(`Write COLUMN=TYPE, with one of the types ${COLUMN_TYPES.join(', ')}.`)
+      throw new InvalidArgumentError(
+        `Write COLUMN=TYPE, with one of the types ${COLUMN_TYPES.join(', ')}.`
+      )
     types.set(column, type)
   }
   return types

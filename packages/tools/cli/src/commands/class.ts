@@ -66,7 +66,8 @@ function addList(parent: Command, terminal: Terminal): Command {
     .action(async (options: NodeOptions) => {
       const { classes } = await new Retries(options, terminal).get<ClassList>('/v1/classes')
       if (options.json) return terminal.out(JSON.stringify({ classes }))
-      if (classes.length === 0) return terminal.out('there are no classes; "halley deploy FILE" deploys one')
+      if (classes.length === 0)
+        return terminal.out('there are no classes; "halley deploy FILE" deploys one')
       const rows = classes.map((view) => [view.name, showKind(view), view.state, showVersion(view)])
       terminal.out(columns([['class', 'kind', 'state', 'version'], ...rows]))
       for (const view of classes) warnOfStall(terminal, view)
@@ -84,11 +85,18 @@ function addStatus(parent: Command, terminal: Terminal): Command {
       '--wait',
       'wait until idle instances are upgraded, migrations have finished and indexes are built; the exit code is 1 if a migration fails'
     )
-    .examples('halley class status seats', 'halley deploy seats.ts && halley class status seats --wait')
+    .examples(
+      'halley class status seats',
+      'halley deploy seats.ts && halley class status seats --wait'
+    )
     .action(async (name: string, options: NodeOptions & { wait?: boolean }) => {
-      const status = await (options.wait ? finalStatusOf(options, name, terminal) : statusOf(options, name))
+      const status = await (options.wait
+        ? finalStatusOf(options, name, terminal)
+        : statusOf(options, name))
       terminal.out(options.json ? JSON.stringify(status) : showStatus(status))
-      for (const counted of status.isWorkflow && !options.json ? await countRuns(options, name) : [])
+      for (const counted of status.isWorkflow && !options.json
+        ? await countRuns(options, name)
+        : [])
         terminal.out(`\n${showCounts(counted)}. "halley run list ${name}" lists them.`)
       if (!options.json) warnOfStall(terminal, status)
       const { failures, outdated } = status
@@ -117,7 +125,9 @@ function addInstances(parent: Command, terminal: Terminal): Command {
     .option('--outdated', 'list only the instances that still need an upgrade')
     .examples('halley class instances seats', 'halley class instances seats --outdated --json')
     .action(async (name: string, options: NodeOptions & { outdated?: boolean }) => {
-      const pages = instancePages(new Retries(options, terminal), name, { outdated: options.outdated })
+      const pages = instancePages(new Retries(options, terminal), name, {
+        outdated: options.outdated
+      })
       const gaps: Omit<InstancesPage, 'instances'>[] = []
       for await (const { instances, ...page } of pages) {
         gaps.push(page)
@@ -159,7 +169,9 @@ function addResume(parent: Command, terminal: Terminal): Command {
     .withOwnerKey()
     .examples('halley class resume seats')
     .action(async (name: string, options: NodeOptions) => {
-      const resumed = await new Retries(options, terminal).post<ClassView>(classPath(name, 'resume'))
+      const resumed = await new Retries(options, terminal).post<ClassView>(
+        classPath(name, 'resume')
+      )
       const view = await withStall(options, resumed)
       if (options.json) return terminal.out(JSON.stringify(view))
       terminal.out(`the rollout of ${name} continues\n${showClass(view)}`)
@@ -179,12 +191,19 @@ function addRollback(parent: Command, terminal: Terminal): Command {
     .examples('halley class rollback seats', 'halley class rollback seats --to 3')
     .action(async (name: string, options: NodeOptions & { to?: number }) => {
       // This is not retried, because a second rollback would go back further.
-      const view = await postJson<ClassView>(options, classPath(name, 'rollback'), { version: options.to })
-      const [followed] = await Promise.all([withStall(options, view), checkRollback(view, options, terminal)])
+      const view = await postJson<ClassView>(options, classPath(name, 'rollback'), {
+        version: options.to
+      })
+      const [followed] = await Promise.all([
+        withStall(options, view),
+        checkRollback(view, options, terminal)
+      ])
       if (options.json) return terminal.out(JSON.stringify(followed))
       const hash = view.versions.at(-1)?.hash
       const first = view.versions.find((one) => one.hash === hash)?.version
-      terminal.out(`${name} runs the code of version ${options.to ?? first} again\n${showClass(view)}`)
+      terminal.out(
+        `${name} runs the code of version ${options.to ?? first} again\n${showClass(view)}`
+      )
       for (const line of showWarnings(view.warnings)) terminal.err(line)
       warnOfStall(terminal, followed)
     })
@@ -199,9 +218,15 @@ function addRemove(parent: Command, terminal: Terminal): Command {
     .argument('<class>', 'name of the class', classArgument)
     .option('--dry-run', 'show what would be deleted, without changing anything')
     .option('--yes', 'do not ask for confirmation')
-    .option('--force', 'remove a class whose creator is gone, through a node that --allow-export names')
+    .option(
+      '--force',
+      'remove a class whose creator is gone, through a node that --allow-export names'
+    )
     .action(
-      async (name: string, options: SaveOptions & { dryRun?: boolean; yes?: boolean; force?: true }) => {
+      async (
+        name: string,
+        options: SaveOptions & { dryRun?: boolean; yes?: boolean; force?: true }
+      ) => {
         const { json, dryRun, force } = options
         const status = await statusOf(options, name)
         if (!force) await checkOwner(options, `the class ${name}`, status.owner)
@@ -210,9 +235,12 @@ function addRemove(parent: Command, terminal: Terminal): Command {
         if (!json) terminal.out(showRemoval(status))
         if (dryRun) return json ? terminal.out(summary(false)) : undefined
         await confirm(command, options, terminal)
-        if (status.state !== 'removing') await saveFirst('removal', { classes: [status] }, options, terminal)
+        if (status.state !== 'removing')
+          await saveFirst('removal', { classes: [status] }, options, terminal)
         await ask(options, { method: 'DELETE', path: withQuery(classPath(name), { force }) })
-        terminal.out(json ? summary(true) : `${name} takes no more calls; its instances are being deleted`)
+        terminal.out(
+          json ? summary(true) : `${name} takes no more calls; its instances are being deleted`
+        )
       }
     )
   return withSaveOptions(command)
@@ -224,11 +252,18 @@ function addRemove(parent: Command, terminal: Terminal): Command {
  * Polls until the rollout, the migrations and the indexes are done, and returns the status. Failing migrations end the wait, since only a deploy cures
  * them.
  */
-async function finalStatusOf(options: NodeOptions, name: string, terminal: Terminal): Promise<ClassStatus> {
+async function finalStatusOf(
+  options: NodeOptions,
+  name: string,
+  terminal: Terminal
+): Promise<ClassStatus> {
   const retries = new Retries(options, terminal)
-  const isStuck = ({ migrating }: ClassView) => migrating && migrating.failing === migrating.instances
+  const isStuck = ({ migrating }: ClassView) =>
+    migrating && migrating.failing === migrating.instances
   for (let said = ''; ; await setTimeout(POLL_MS)) {
-    let view = (await retries.get<ClassList>('/v1/classes')).classes.find((one) => one.name === name)
+    let view = (await retries.get<ClassList>('/v1/classes')).classes.find(
+      (one) => one.name === name
+    )
     if (view === undefined) return statusOf(options, name)
     if (isStuck(view) || (view.state !== 'upgrading' && !(await isBuilding(retries, view)))) {
       // The list has what the last sweep saw, and the status what the instances have now.
@@ -275,8 +310,12 @@ function showStatus(status: ClassStatus): string {
     showClass(status),
     '',
     columns([['version', `${noun}s`, 'deployed', 'code'], ...rows]),
-    ...(failed.length === 0 ? [] : ['', 'These failed to upgrade, and keep working:', columns(failed)]),
-    failed.length > 0 && failed.length < outdated && `"halley class instances ${name} --outdated" lists all.`,
+    ...(failed.length === 0
+      ? []
+      : ['', 'These failed to upgrade, and keep working:', columns(failed)]),
+    failed.length > 0 &&
+      failed.length < outdated &&
+      `"halley class instances ${name} --outdated" lists all.`,
     ...(status.indexes?.length ? ['', ...showIndexes(status.indexes)] : []),
     ...showMigrations(status),
     ...showFailingTimers(status)
@@ -285,11 +324,18 @@ function showStatus(status: ClassStatus): string {
 
 function showMigrations({ migrations = [] }: ClassStatus): string[] {
   const rows = migrations.map(({ id, name, after }) => [id, name, after])
-  return rows.length === 0 ? [] : ['', columns([['instance', 'migration', 'has reached the row'], ...rows])]
+  return rows.length === 0
+    ? []
+    : ['', columns([['instance', 'migration', 'has reached the row'], ...rows])]
 }
 
 /** The table of failing timers. Nodes of earlier versions do not report any. */
-function showFailingTimers({ name, ordered, timersFailing, failingTimers = [] }: ClassStatus): string[] {
+function showFailingTimers({
+  name,
+  ordered,
+  timersFailing,
+  failingTimers = []
+}: ClassStatus): string[] {
   if (failingTimers.length === 0) return []
   const rows = failingTimers.map(({ id, name, failures, due }) => [
     id,

@@ -55,7 +55,12 @@ export function addCluster(program: Command, terminal: Terminal): void {
       PORTS,
       7070
     )
-    .integer('--peer-port <port>', 'port for connections between nodes, assigned like --port', PORTS, 4001)
+    .integer(
+      '--peer-port <port>',
+      'port for connections between nodes, assigned like --port',
+      PORTS,
+      4001
+    )
     .integer(
       '--page-port <port>',
       'port for the project’s web page, if it has one, assigned like --port',
@@ -73,7 +78,9 @@ export function addCluster(program: Command, terminal: Terminal): void {
     .action((hosts: readonly string[], options: InitCommand) => {
       const provider = [options.jwtKeys, options.jwtIssuer, options.jwtAudience]
       if (provider.some(Boolean) && !provider.every(Boolean))
-        command.error('error: an identity provider needs all of --jwt-keys, --jwt-issuer and --jwt-audience')
+        command.error(
+          'error: an identity provider needs all of --jwt-keys, --jwt-issuer and --jwt-audience'
+        )
       return init(hosts.length === 0 ? [LOOPBACK, LOOPBACK, LOOPBACK] : hosts, options, terminal)
     })
   const examples = [
@@ -93,10 +100,17 @@ function groupsFor(nodes: number): number {
   return Math.min(Math.max(5 * nodes, fewest), range[1])
 }
 
-async function init(hosts: readonly string[], options: InitCommand, terminal: Terminal): Promise<void> {
+async function init(
+  hosts: readonly string[],
+  options: InitCommand,
+  terminal: Terminal
+): Promise<void> {
   const { out, port = 7070, peerPort = 4001, tls, jwtKeys } = options
-  const classes = (await codeFilesOf({ folder: '.', files: [] })).flatMap((file) => nameOfFile(file) ?? [])
-  const pagePort = (await settingsOf('.')).page === undefined ? undefined : (options.pagePort ?? 7080)
+  const classes = (await codeFilesOf({ folder: '.', files: [] })).flatMap(
+    (file) => nameOfFile(file) ?? []
+  )
+  const pagePort =
+    (await settingsOf('.')).page === undefined ? undefined : (options.pagePort ?? 7080)
   const hasKeysFile = jwtKeys !== undefined && !/^\w+:\/\//.test(jwtKeys)
   const size = Math.max(hosts.length, options.growTo ?? 0)
   const groups = groupsFor(size)
@@ -127,7 +141,8 @@ async function init(hosts: readonly string[], options: InitCommand, terminal: Te
     now: wallMs()
   })
   const folders = hosts.map((_, at) => `node-${at + 1}`)
-  if (hasKeysFile) for (const folder of folders) files.set(`${folder}/jwks.json`, await readText(jwtKeys))
+  if (hasKeysFile)
+    for (const folder of folders) files.set(`${folder}/jwks.json`, await readText(jwtKeys))
   await writeFolder(out, files)
 
   const path = (...parts: string[]): string => quoted(join(out, ...parts))
@@ -136,7 +151,9 @@ async function init(hosts: readonly string[], options: InitCommand, terminal: Te
     `npx halley start --config ${path(folders[at] as string, 'node.json')}`
   ])
   const page =
-    classes.length === 0 ? 'once you name its classes in the files "tokens"' : `for ${classes.join(', ')}`
+    classes.length === 0
+      ? 'once you name its classes in the files "tokens"'
+      : `for ${classes.join(', ')}`
   terminal.out(
     [
       `wrote the files of ${plural(hosts.length, 'node')} to ${out}. They hold secrets, so keep them private.`,
@@ -144,7 +161,9 @@ async function init(hosts: readonly string[], options: InitCommand, terminal: Te
       "Copy each node's folder to its machine, start the nodes in any order, and deploy:",
       columns([...starts, ['  here', `npx halley deploy --config ${path('client.json')}`]]),
       `${path('halley.json')} has the addresses and the token of your page, ${page}.`,
-      ...(pagePort === undefined ? [] : [`Each node serves the page, the first one on port ${pagePort}.`])
+      ...(pagePort === undefined
+        ? []
+        : [`Each node serves the page, the first one on port ${pagePort}.`])
     ].join('\n')
   )
 }
@@ -164,15 +183,27 @@ function addClusterAdd(parent: Command, terminal: Terminal): void {
     )
     .option('--folder <folder>', 'folder created by halley cluster init', 'cluster')
     .integer('--port <port>', 'HTTP port of the node', PORTS, NEXT_FREE)
-    .integer('--peer-port <port>', 'port on which other nodes connect to the new node', PORTS, NEXT_FREE)
+    .integer(
+      '--peer-port <port>',
+      'port on which other nodes connect to the new node',
+      PORTS,
+      NEXT_FREE
+    )
     .integer('--page-port <port>', 'port of the page, if the nodes serve one', PORTS, NEXT_FREE)
     .examples('halley cluster add', 'halley cluster add d.example.org')
-    .action(async (host: string | undefined, { folder, ...ports }: { folder: string } & Partial<Ports>) => {
-      const added = await addition(folder, host, ports, wallMs())
-      const replaced = new Map([...added.changes].map(([path, text]) => [join(folder, path), text]))
-      await writeFolder(join(folder, added.folder), added.files, replaced)
-      terminal.out(showSteps(folder, added))
-    })
+    .action(
+      async (
+        host: string | undefined,
+        { folder, ...ports }: { folder: string } & Partial<Ports>
+      ) => {
+        const added = await addition(folder, host, ports, wallMs())
+        const replaced = new Map(
+          [...added.changes].map(([path, text]) => [join(folder, path), text])
+        )
+        await writeFolder(join(folder, added.folder), added.files, replaced)
+        terminal.out(showSteps(folder, added))
+      }
+    )
 }
 
 function showSteps(cluster: string, { folder, host, changes, addresses, notes }: Addition): string {
@@ -195,7 +226,9 @@ function showSteps(cluster: string, { folder, host, changes, addresses, notes }:
           "   Restart these nodes one at a time, so that the new node's page may call them. Before each, wait until this succeeds:",
           `     ${health}`
         ]),
-    ...(ofClients ? [`3. Replace any copies that your commands or your page have of ${ofClients}.`] : []),
+    ...(ofClients
+      ? [`3. Replace any copies that your commands or your page have of ${ofClients}.`]
+      : []),
     ...notes
   ].join('\n')
 }

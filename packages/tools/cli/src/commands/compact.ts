@@ -1,6 +1,13 @@
 // halley compact: makes a running node release the disk space of deleted objects.
 
-import { ask, type Command, firstNode, grouped, type NodeOptions, type Terminal } from '@halley/cli-kit'
+import {
+  ask,
+  type Command,
+  firstNode,
+  grouped,
+  type NodeOptions,
+  type Terminal
+} from '@halley/cli-kit'
 import type { Compacted } from 'halley'
 
 /** The timeout is long, because a node copies its whole database, and answers when that is done. */
@@ -9,7 +16,9 @@ const TIMEOUT_MS = 24 * 3_600_000
 export function addCompact(program: Command, terminal: Terminal): void {
   program
     .command('compact')
-    .description('Reclaim the disk space of deleted objects. The node keeps serving requests meanwhile.')
+    .description(
+      'Reclaim the disk space of deleted objects. The node keeps serving requests meanwhile.'
+    )
     .withNode()
     .examples('halley compact --node http://127.0.0.1:7070')
     .action(async ({ json, ...target }: NodeOptions) => {

@@ -1,7 +1,13 @@
 // halley demo: starts a network on this machine, runs some objects in it, kills a node, and shows that they are still there. The node
 // returns, and the network stays up for the user to try. The steps are in ../demo/story.ts.
 
-import { type Command, integerArgument, type StopRequest, stopRequest, type Terminal } from '@halley/cli-kit'
+import {
+  type Command,
+  integerArgument,
+  type StopRequest,
+  stopRequest,
+  type Terminal
+} from '@halley/cli-kit'
 import { NODE_OPTIONS } from '@halley/model'
 import type { Child } from '../demo/child.ts'
 import { type Cluster, startCluster } from '../demo/cluster.ts'
@@ -22,7 +28,12 @@ export function addDemo(program: Command, terminal: Terminal): void {
     .description(
       'Run a demonstration on a local network. It shows how objects run, and how they survive the loss of a node.'
     )
-    .option('--nodes <count>', 'number of nodes (4 to 20)', (text) => integerArgument(text, 4, 20), 5)
+    .option(
+      '--nodes <count>',
+      'number of nodes (4 to 20)',
+      (text) => integerArgument(text, 4, 20),
+      5
+    )
     .option('--once', 'stop the network after the demonstration')
     .withFlags({ placement: NODE_OPTIONS.placement })
     .withJson()
@@ -49,7 +60,12 @@ async function demo(
   narrator.chapter('All nodes are stopped, and their folder is removed.')
 }
 
-async function show(cluster: Cluster, once: boolean, narrator: Narrator, stop: StopRequest): Promise<void> {
+async function show(
+  cluster: Cluster,
+  once: boolean,
+  narrator: Narrator,
+  stop: StopRequest
+): Promise<void> {
   await tellStory(cluster, narrator)
   if (once) return
   invite(await withGreeting(cluster.children), narrator)
@@ -71,7 +87,8 @@ function introduce({ name, id, http, pid }: Child, narrator: Narrator): void {
 async function withGreeting(nodes: readonly Child[]): Promise<readonly Child[]> {
   for (const node of nodes) {
     const body = await request(node, { method: 'GET', path: '/v1/keys?prefix=greeting' })
-    if ((body.keys as unknown[]).length > 0) return [node, ...nodes.filter((other) => other !== node)]
+    if ((body.keys as unknown[]).length > 0)
+      return [node, ...nodes.filter((other) => other !== node)]
   }
   return nodes
 }
@@ -93,5 +110,7 @@ function invite(nodes: readonly Child[], narrator: Narrator): void {
   narrator.chapter(`Look at it in a browser: ${page}`)
   narrator.say('The network stays up until you press Ctrl-C. Or try in another terminal:')
   for (const command of commands) narrator.say(command)
-  narrator.say('The put draws the next ticket: the object ignores the value, and answers with a number.')
+  narrator.say(
+    'The put draws the next ticket: the object ignores the value, and answers with a number.'
+  )
 }

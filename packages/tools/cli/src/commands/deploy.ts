@@ -116,27 +116,32 @@ export function addDeploy(program: Command, terminal: Terminal): void {
       '--owned',
       'with a key: deploy as the object’s owner; a new object gets the key in --owner-key as its owner'
     )
-    .option('--adopt', 'become the owner of an object that has no owner, or that was transferred to you')
+    .option(
+      '--adopt',
+      'become the owner of an object that has no owner, or that was transferred to you'
+    )
     .addOption(handToOption())
     .option(
       '--signature <text>',
       'with a key: an operator’s signature of the code, from halley sign',
       trimPasted
     )
-    .action(async (first = '.', file: string | undefined, more: string[], options: DeployCommand) => {
-      const deploy = { command, options, terminal }
-      if (file === undefined && statSync(first, { throwIfNoEntry: false })?.isDirectory())
-        return deployProject(deploy, first)
-      if (file === undefined) return deployFiles(deploy, [first])
-      if (more.length > 0) return deployFiles(deploy, [first, file, ...more])
-      const code = await readCode(file)
-      // Two arguments are two classes if both name scripts and the second is a class. Otherwise they are KEY FILE.
-      if (SCRIPT.test(first) && first !== file && classNameOf(code) !== undefined)
-        return deployFiles(deploy, [first, file])
-      refuseFileAsKey(command, first, file)
-      command.refuseFlags(['name', 'percent', 'sample'], 'is for a class: leave out the key')
-      return deployObject(deploy, first, file, code)
-    })
+    .action(
+      async (first = '.', file: string | undefined, more: string[], options: DeployCommand) => {
+        const deploy = { command, options, terminal }
+        if (file === undefined && statSync(first, { throwIfNoEntry: false })?.isDirectory())
+          return deployProject(deploy, first)
+        if (file === undefined) return deployFiles(deploy, [first])
+        if (more.length > 0) return deployFiles(deploy, [first, file, ...more])
+        const code = await readCode(file)
+        // Two arguments are two classes if both name scripts and the second is a class. Otherwise they are KEY FILE.
+        if (SCRIPT.test(first) && first !== file && classNameOf(code) !== undefined)
+          return deployFiles(deploy, [first, file])
+        refuseFileAsKey(command, first, file)
+        command.refuseFlags(['name', 'percent', 'sample'], 'is for a class: leave out the key')
+        return deployObject(deploy, first, file, code)
+      }
+    )
   withSaveOptions(command.withOrdered())
     .withOwnerKey(() => command.args[0])
     .withNode()
@@ -180,7 +185,9 @@ async function deployProject(deploy: Deploy, folder: string): Promise<void> {
   if (page !== undefined) await checkOwner(options, "the network's page", ownerOf(releases))
   const isNewPage = page !== undefined && page.hash !== currentOf(releases)?.page?.hash
   if (options.dryRun) {
-    const change = isNewPage ? `would be replaced: ${plural(page.files.length, 'file')}` : 'has not changed'
+    const change = isNewPage
+      ? `would be replaced: ${plural(page.files.length, 'file')}`
+      : 'has not changed'
     if (page !== undefined && !options.json) terminal.out(`the page ${change}`)
     await trySave(plans, options, terminal)
     const pageChange = page && (isNewPage ? 'replaced' : 'unchanged')
@@ -190,7 +197,9 @@ async function deployProject(deploy: Deploy, folder: string): Promise<void> {
   // New classes go first: nothing calls them yet, while the new version of another class may need them at once.
   const newFirst = plans.toSorted((a, b) => Number(b.change === 'new') - Number(a.change === 'new'))
   const changed = newFirst.filter(({ change }) => change !== 'unchanged')
-  const deployed = await undoably(changed, options, terminal, () => apply(changed, classes, options.percent))
+  const deployed = await undoably(changed, options, terminal, () =>
+    apply(changed, classes, options.percent)
+  )
   const names = plans.map(({ name }) => name)
   // A canary is recorded only as the successor of a release.
   const isRecorded = isWhole || releases.length > 0
@@ -201,7 +210,8 @@ async function deployProject(deploy: Deploy, folder: string): Promise<void> {
     return terminal.out(JSON.stringify({ deployed: views, unchanged, release }))
   }
   await report(deploy, deployed)
-  if (isNewPage && release?.page) terminal.out(`the nodes serve the new page: ${showPage(release.page)}`)
+  if (isNewPage && release?.page)
+    terminal.out(`the nodes serve the new page: ${showPage(release.page)}`)
   else if (page !== undefined) unchanged.push('the page')
   if (unchanged.length > 0)
     terminal.out(
@@ -211,12 +221,14 @@ async function deployProject(deploy: Deploy, folder: string): Promise<void> {
 
 async function deployFiles(deploy: Deploy, files: readonly string[]): Promise<void> {
   const { command, options, terminal } = deploy
-  if (files.length > 1) command.refuseFlags(['name'], 'is for one class, and there are several files')
+  if (files.length > 1)
+    command.refuseFlags(['name'], 'is for one class, and there are several files')
   const [first = ''] = files
   if (command.args.length === 1 && extname(first) === '' && !existsSync(first))
     command.error("error: missing required argument 'file'")
   const compiled = await compileAll(files, options.name).catch((error: unknown) => {
-    if (hasCode(error, 'FILE_INVALID') && error.details.isMisnamed) command.error(`error: ${error.message}`)
+    if (hasCode(error, 'FILE_INVALID') && error.details.isMisnamed)
+      command.error(`error: ${error.message}`)
     throw error
   })
   refuseObjectFlags(command)
@@ -265,13 +277,16 @@ function refuseObjectFlags(command: Command): void {
 async function report({ options, terminal }: Deploy, deployed: readonly Deployed[]): Promise<void> {
   const { percent = 100, json } = options
   for (const { file, name, view } of json ? [] : deployed) {
-    terminal.out(`the ${view.isWorkflow ? 'workflow' : 'class'} ${name} runs ${file}\n${showClass(view)}`)
+    terminal.out(
+      `the ${view.isWorkflow ? 'workflow' : 'class'} ${name} runs ${file}\n${showClass(view)}`
+    )
     for (const line of showWarnings(view.warnings)) terminal.err(line)
     if (view.percent > percent)
       terminal.err(
         `note: the share is ${view.percent} %, because a first version goes to all instances, and a share never shrinks`
       )
-    if (view.isWorkflow && view.versions.length > 1) terminal.out('Runs that have begun keep their code.')
+    if (view.isWorkflow && view.versions.length > 1)
+      terminal.out('Runs that have begun keep their code.')
     else if (view.state === 'upgrading')
       terminal.out(`"halley class status ${name}" follows the upgrade of its instances.`)
   }
@@ -280,17 +295,28 @@ async function report({ options, terminal }: Deploy, deployed: readonly Deployed
     else warnOfStall(terminal, view)
 }
 
-async function deployObject(deploy: Deploy, key: string, file: string, code: string): Promise<void> {
+async function deployObject(
+  deploy: Deploy,
+  key: string,
+  file: string,
+  code: string
+): Promise<void> {
   const { command, options, terminal } = deploy
   const { dryRun: isDryRun = false, signature, pin, update, ownedBy } = options
   implyOwned(command)
   if (!options.json && classNameOf(code) !== undefined)
-    terminal.err(`note: this makes a single object. To deploy the class: halley deploy ${quoted(file)}`)
+    terminal.err(
+      `note: this makes a single object. To deploy the class: halley deploy ${quoted(file)}`
+    )
   warnOfSends(code, options, terminal)
   const linted = await warnAbout(file, code, options, terminal)
   const path = withQuery('/code', { dryRun: isDryRun || undefined, ownedBy })
   const request = { method: 'POST', path, body: { code, signature }, pin, update } as const
-  const reply = await askAsOwner(options, { action: isDryRun ? 'rehearse' : 'deploy', key, code }, request)
+  const reply = await askAsOwner(
+    options,
+    { action: isDryRun ? 'rehearse' : 'deploy', key, code },
+    request
+  )
   const { body, context } = reply
   const noted = withNodeWarnings(file, linted, body.warnings, options, terminal)
   if (options.json) terminal.out(JSON.stringify({ ...body, context, ...noted }))
@@ -299,7 +325,9 @@ async function deployObject(deploy: Deploy, key: string, file: string, code: str
     terminal.out(UNCHANGED)
   } else {
     const isNew = (body.versions as string[]).length > 0
-    const title = isNew ? `${key} runs ${file}` : `${key} runs this code already; nothing was changed`
+    const title = isNew
+      ? `${key} runs ${file}`
+      : `${key} runs this code already; nothing was changed`
     terminal.out(showWritten(key, reply, { title, file, owning: options }))
   }
 }

@@ -67,8 +67,16 @@ export function addDev(program: Command, terminal: Terminal): void {
       [0, 65_535],
       '7080, if it is free'
     )
-    .integer('--node-port <port>', 'HTTP port of the first node', [0, 65_535], '7070, if it is free')
-    .option('--data <folder>', 'folder that keeps the state of an application between runs (default: none)')
+    .integer(
+      '--node-port <port>',
+      'HTTP port of the first node',
+      [0, 65_535],
+      '7070, if it is free'
+    )
+    .option(
+      '--data <folder>',
+      'folder that keeps the state of an application between runs (default: none)'
+    )
     .addOption(webhooksOption())
     .option('--json', 'for an application: print each event as a line of JSON')
     .addOption(new Option('--lifeline', 'stop when standard input ends').hideHelp())
@@ -78,13 +86,26 @@ export function addDev(program: Command, terminal: Terminal): void {
       if (project !== undefined) {
         command.refuseFlags(['signed', 'ordered'], 'is for a single object, not for classes')
         if (originFault(options) !== undefined)
-          command.error("error: with --allow-origin '*', every web page could use the nodes; name the origin")
+          command.error(
+            "error: with --allow-origin '*', every web page could use the nodes; name the origin"
+          )
         if (Object.keys(readFlags(SIGN_IN_OPTIONS, options)).length > 0)
-          command.refuseFlags(['user'], 'needs the built-in identity provider, which --jwt-keys replaces')
+          command.refuseFlags(
+            ['user'],
+            'needs the built-in identity provider, which --jwt-keys replaces'
+          )
         return serve(project, options, terminal)
       }
       command.refuseFlags(
-        ['port', 'nodePort', 'data', 'webhooks', 'json', 'allowOrigin', ...Object.keys(SIGN_IN_OPTIONS)],
+        [
+          'port',
+          'nodePort',
+          'data',
+          'webhooks',
+          'json',
+          'allowOrigin',
+          ...Object.keys(SIGN_IN_OPTIONS)
+        ],
         `is for an application, and ${file} exports no class`
       )
       return develop(file, options, terminal)
@@ -111,7 +132,9 @@ async function projectOf(
   if (existsSync(first) && statSync(first).isDirectory()) {
     if (more.length > 0) command.error('error: name either a folder or the files of classes')
     const project = { folder: first, files: [] }
-    const hasIndex = ['index.html', 'public/index.html'].some((name) => existsSync(join(first, name)))
+    const hasIndex = ['index.html', 'public/index.html'].some((name) =>
+      existsSync(join(first, name))
+    )
     const hasPage = (await settingsOf(first)).page !== undefined || hasIndex
     if (hasPage || (await codeFilesOf(project)).length > 0) return project
     command.error(
@@ -130,7 +153,12 @@ async function serve(project: Project, options: DevCommand, terminal: Terminal):
   try {
     const { serveApp } = await loadDevServer()
     const provider = readFlags(SIGN_IN_OPTIONS, options)
-    await serveApp(project, { ...options, limits: readLimits(options), provider }, stop.requested, terminal)
+    await serveApp(
+      project,
+      { ...options, limits: readLimits(options), provider },
+      stop.requested,
+      terminal
+    )
   } finally {
     stop.dispose()
   }
@@ -195,7 +223,8 @@ class Prompt {
   constructor(terminal: Terminal, words: readonly string[]) {
     this.#terminal = terminal
     this.#words = words
-    this.#isInteractive = terminal.input === process.stdin && process.stdin.isTTY && process.stdout.isTTY
+    this.#isInteractive =
+      terminal.input === process.stdin && process.stdin.isTTY && process.stdout.isTTY
   }
 
   notify(text: string): void {
@@ -214,10 +243,16 @@ class Prompt {
     const completer = (line: string) => [this.#words.filter((word) => word.startsWith(line)), line]
     const lines = createInterface({ input, output: process.stdout, completer })
     const interrupted = new Promise<void>((resolve) => lines.once('SIGINT', resolve))
-    await Promise.race([this.#execute(lines, session, lines), interrupted]).finally(() => lines.close())
+    await Promise.race([this.#execute(lines, session, lines), interrupted]).finally(() =>
+      lines.close()
+    )
   }
 
-  async #execute(lines: AsyncIterable<string>, session: Session, editor?: Interface): Promise<void> {
+  async #execute(
+    lines: AsyncIterable<string>,
+    session: Session,
+    editor?: Interface
+  ): Promise<void> {
     let failed = 0
     const next = (): void => {
       this.#typing = editor

@@ -38,18 +38,23 @@ export function addExport(program: Command, terminal: Terminal): void {
     .option('--resume', 'resume a failed or interrupted export to this file')
     .withOrdered('include only ordered objects (default: both kinds)')
     .option('--no-ordered', 'include only always-writable objects')
-    .option('--set-aside', 'export only the objects that this node has set aside after a long absence')
+    .option(
+      '--set-aside',
+      'export only the objects that this node has set aside after a long absence'
+    )
     .withNode()
     .examples('halley export monday.jsonl', 'halley export | gzip > monday.jsonl.gz')
     .action(async (file = '-', options: ExportCommand) => {
-      if (options.resume && (await isStream(file))) command.error('error: --resume needs a regular file')
+      if (options.resume && (await isStream(file)))
+        command.error('error: --resume needs a regular file')
       if (options.setAside && (options.resume || options.ordered))
         command.error('error: --set-aside takes neither --resume nor --ordered')
       const { doubts, aside, ...found } = await exportTo(file, options, terminal)
       const summary = `exported ${plural(found.objects, 'object')} to ${aside ?? file}`
       if (!isStandardOutput(file)) terminal.out(options.json ? JSON.stringify(found) : summary)
       if (doubts.length > 0) {
-        const kept = aside === undefined ? '' : `; ${file} is unchanged, and this export is in ${aside}`
+        const kept =
+          aside === undefined ? '' : `; ${file} is unchanged, and this export is in ${aside}`
         const message = `objects may be missing: ${doubts.join('; ')}${kept}`
         throw new CliError('EXPORT_INCOMPLETE', message, { ...found, file: aside ?? file })
       }
@@ -64,13 +69,17 @@ async function exportTo(
   file: string,
   options: ExportCommand,
   terminal: Terminal
-): Promise<ExportTotals & { readonly doubts: readonly string[]; readonly aside: string | undefined }> {
+): Promise<
+  ExportTotals & { readonly doubts: readonly string[]; readonly aside: string | undefined }
+> {
   // Another node would have set aside other objects.
   const target = options.setAside ? firstNode(options) : options
   const collector = new Collector(new Retries(target, terminal), options.ordered)
   let output: Output | undefined
   try {
-    const resumed = options.resume ? await resumeOutput(file, (object) => collector.note(object)) : undefined
+    const resumed = options.resume
+      ? await resumeOutput(file, (object) => collector.note(object))
+      : undefined
     output = resumed?.output ?? (await openOutput(file, terminal))
     const found = options.setAside
       ? await collector.collectSetAside(output)

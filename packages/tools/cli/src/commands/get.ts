@@ -43,7 +43,11 @@ export function addGet(program: Command, terminal: Terminal): void {
       'Read an object. This prints the result of its onGet handler, or its state if it has no such handler. If concurrent writes conflict, it prints each version and how to resolve them, and fails. With --json, NOT_FOUND has a context too.'
     )
     .argument('<key>', 'key of the object', keyArgument)
-    .option('--payload <json>', 'argument for onGet, which reads it as caller.payload', jsonArgument)
+    .option(
+      '--payload <json>',
+      'argument for onGet, which reads it as caller.payload',
+      jsonArgument
+    )
     .option(
       '--wait <duration>',
       'how long to wait for a deferred reply, such as 60s; at most 10m',
@@ -55,7 +59,10 @@ export function addGet(program: Command, terminal: Terminal): void {
       pinArgument
     )
     .withOwnedBy('get')
-    .option('--own-copy', 'read only this node’s copy, which works without a quorum but may be stale')
+    .option(
+      '--own-copy',
+      'read only this node’s copy, which works without a quorum but may be stale'
+    )
     .withOrdered()
     .withSignIn()
     .withNode()
@@ -103,7 +110,11 @@ function rowOf({ value, version }: Sibling): string[] {
   return [version, JSON.stringify(value)]
 }
 
-async function showConflict(options: GetCommand, key: string, { body, context }: Reply): Promise<string> {
+async function showConflict(
+  options: GetCommand,
+  key: string,
+  { body, context }: Reply
+): Promise<string> {
   const siblings = body.siblings as Sibling[]
   const lines = [
     siblings.length === 1
@@ -114,7 +125,10 @@ async function showConflict(options: GetCommand, key: string, { body, context }:
   if (options.ownCopy) return [...lines, `From ${OWN_COPY}.`].join('\n')
   // The remedy depends on whether they have code.
   const inspected = await askObject(options, key, { method: 'GET', path: '/inspect' })
-  return [...lines, ...showResolving(key, inspected.body.versions as InspectedVersion[], context)].join('\n')
+  return [
+    ...lines,
+    ...showResolving(key, inspected.body.versions as InspectedVersion[], context)
+  ].join('\n')
 }
 
 export function addSource(program: Command, terminal: Terminal): void {
@@ -137,6 +151,8 @@ function showSources(sources: readonly ObjectSource[]): string {
   const [one] = sources
   if (one !== undefined && sources.length === 1) return one.source
   return sources
-    .map(({ version, hash, source }) => `// version ${version}, sha256 ${hash}\n${source.trimEnd()}\n`)
+    .map(
+      ({ version, hash, source }) => `// version ${version}, sha256 ${hash}\n${source.trimEnd()}\n`
+    )
     .join('')
 }

@@ -38,7 +38,9 @@ function show({ groups }: { readonly groups: readonly GroupView[] }): string {
 
 /** Undefined if no message or webhook waits. */
 function showWaiting(groups: readonly GroupView[]): string | undefined {
-  const backlogs = groups.flatMap(({ outbox }) => outbox ?? []).sort((a, b) => b.oldestMs - a.oldestMs)
+  const backlogs = groups
+    .flatMap(({ outbox }) => outbox ?? [])
+    .sort((a, b) => b.oldestMs - a.oldestMs)
   const [first] = backlogs
   if (first === undefined) return undefined
   const sends = backlogs.reduce((sum, backlog) => sum + backlog.sends, 0)

@@ -29,14 +29,22 @@ export function addHealth(program: Command, terminal: Terminal): void {
     )
     .option('--before-stop', 'exit with an error unless it is safe to stop a node now')
     .withNode()
-    .examples('halley health', 'halley health --check', 'until halley health --before-stop; do sleep 5; done')
+    .examples(
+      'halley health',
+      'halley health --check',
+      'until halley health --before-stop; do sleep 5; done'
+    )
     .action(async ({ json, check, beforeStop, ...target }: HealthOptions) => {
       const health = await getJson<HealthView>(target, '/v1/health')
       const { failing = [], beforeStop: reasons } = health
       if (check && failing.length > 0)
-        throw new CliError('NOT_SERVING', `requests fail: ${failing.join('; ')}`, { reasons: failing })
+        throw new CliError('NOT_SERVING', `requests fail: ${failing.join('; ')}`, {
+          reasons: failing
+        })
       if (beforeStop && reasons.length > 0)
-        throw new CliError('STOP_UNSAFE', `stop no other node now: ${reasons.join('; ')}`, { reasons })
+        throw new CliError('STOP_UNSAFE', `stop no other node now: ${reasons.join('; ')}`, {
+          reasons
+        })
       terminal.out(json ? JSON.stringify(health) : show(health))
     })
 }
@@ -53,7 +61,9 @@ function show(health: HealthView): string {
       ...rows('what to do', remedies),
       [
         'next stop',
-        health.beforeStop.length === 0 ? 'another node may be stopped now' : 'stop no other node now'
+        health.beforeStop.length === 0
+          ? 'another node may be stopped now'
+          : 'stop no other node now'
       ],
       ...rows('notices', noticesOf(health).map(printableLine))
     ])

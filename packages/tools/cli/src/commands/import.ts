@@ -28,44 +28,58 @@ import {
 export function addImport(program: Command, terminal: Terminal): void {
   const command = program
     .command('import')
-    .description('Restore objects from an export. Existing objects with the same keys are replaced.')
+    .description(
+      'Restore objects from an export. Existing objects with the same keys are replaced.'
+    )
     .argument('<file>', 'file written by halley export, or - for standard input')
-    .argument('[keys...]', 'keys of the objects to restore; by default, all are restored', keysArgument)
-    .action(async (file: string, keys: readonly string[] = [], options: StoreOptions & SaveOptions) => {
-      const selection = { keys, ordered: options.ordered }
-      const read = (part: Selection = selection) => readExport(file, part, () => {})
-      const contents = (await isStream(file)) ? undefined : new Contents()
-      const warn = (text: string) => terminal.err(`halley: ${text}`)
-      const retries = new Retries(options, terminal)
-      if (contents) await checkImport(contents.adding(read()), contents, retries, { ...options, keys })
-      const addClasses = contents && (await prepareInstances(read, selection, contents, retries, warn))
-      if (contents?.hashes.size && !options.json)
-        for (const { name } of await upgradingAgain(contents, await deployedClasses(retries), retries))
-          warn(
-            `the present onUpgrade of ${name} runs on the imported instances; "halley restore" brings back their code, too`
-          )
-      // The objects that the import replaces are saved first, for `halley undo`. A resumed import has its save already, and --if-absent replaces nothing.
-      const isSaved = options.after === undefined && !options.ifAbsent
-      const scope = { classes: [], keys: contents?.keys ?? ('unknown' as const) }
-      let save: Save | undefined
-      const saveNow = async () => {
-        save = await saveFirst('import', scope, options, terminal)
+    .argument(
+      '[keys...]',
+      'keys of the objects to restore; by default, all are restored',
+      keysArgument
+    )
+    .action(
+      async (file: string, keys: readonly string[] = [], options: StoreOptions & SaveOptions) => {
+        const selection = { keys, ordered: options.ordered }
+        const read = (part: Selection = selection) => readExport(file, part, () => {})
+        const contents = (await isStream(file)) ? undefined : new Contents()
+        const warn = (text: string) => terminal.err(`halley: ${text}`)
+        const retries = new Retries(options, terminal)
+        if (contents)
+          await checkImport(contents.adding(read()), contents, retries, { ...options, keys })
+        const addClasses =
+          contents && (await prepareInstances(read, selection, contents, retries, warn))
+        if (contents?.hashes.size && !options.json)
+          for (const { name } of await upgradingAgain(
+            contents,
+            await deployedClasses(retries),
+            retries
+          ))
+            warn(
+              `the present onUpgrade of ${name} runs on the imported instances; "halley restore" brings back their code, too`
+            )
+        // The objects that the import replaces are saved first, for `halley undo`. A resumed import has its save already, and --if-absent replaces nothing.
+        const isSaved = options.after === undefined && !options.ifAbsent
+        const scope = { classes: [], keys: contents?.keys ?? ('unknown' as const) }
+        let save: Save | undefined
+        const saveNow = async () => {
+          save = await saveFirst('import', scope, options, terminal)
+        }
+        if (isSaved) await saveNow()
+        const review = new Review({ ...options, keys }, terminal, save !== undefined)
+        if (contents) await review.checkFile(read, contents)
+        await addClasses?.()
+        const lines = noticingMistakes(readExport(file, selection, warn), retries, warn)
+        const resumption = {
+          hasTimers: contents?.hasTimers ?? true,
+          beforeRepeat: options.ifAbsent ? undefined : saveNow
+        }
+        const noted = contents ? lines : noting(review.checkingPipe(lines), () => save)
+        await notingCancelled(save, options, terminal, () =>
+          storeObjects(noted, { ...options, keys }, terminal, resumption)
+        )
+        await review.finish()
       }
-      if (isSaved) await saveNow()
-      const review = new Review({ ...options, keys }, terminal, save !== undefined)
-      if (contents) await review.checkFile(read, contents)
-      await addClasses?.()
-      const lines = noticingMistakes(readExport(file, selection, warn), retries, warn)
-      const resumption = {
-        hasTimers: contents?.hasTimers ?? true,
-        beforeRepeat: options.ifAbsent ? undefined : saveNow
-      }
-      const noted = contents ? lines : noting(review.checkingPipe(lines), () => save)
-      await notingCancelled(save, options, terminal, () =>
-        storeObjects(noted, { ...options, keys }, terminal, resumption)
-      )
-      await review.finish()
-    })
+    )
   withSaveOptions(withStoreOptions(command)).examples(
     'halley import monday.jsonl',
     'halley import monday.jsonl greeting colour --if-absent',
@@ -74,7 +88,10 @@ export function addImport(program: Command, terminal: Terminal): void {
 }
 
 /** Adds the key of each imported object to the save for `halley undo`. The keys in a pipe are known only as they arrive. */
-async function* noting(lines: AsyncIterable<Line>, save: () => Save | undefined): AsyncGenerator<Line> {
+async function* noting(
+  lines: AsyncIterable<Line>,
+  save: () => Save | undefined
+): AsyncGenerator<Line> {
   for await (const line of lines) {
     if ('object' in line && !isReserved(markedKeyOf(line.object)))
       save()?.noteKeys([markedKeyOf(line.object)])

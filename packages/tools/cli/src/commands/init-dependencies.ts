@@ -51,7 +51,9 @@ async function pack(installed: string, project: string): Promise<string> {
   const vendor = join(project, VENDOR)
   await mkdir(vendor)
   // In the environment, the path needs no quoting for the shell.
-  const failure = await npm('pack --ignore-scripts', installed, { npm_config_pack_destination: vendor })
+  const failure = await npm('pack --ignore-scripts', installed, {
+    npm_config_pack_destination: vendor
+  })
   if (failure === undefined) return `${VENDOR}/${(await readdir(vendor))[0]}`
   const message = `"npm pack" failed in ${installed} (${failure}), so no project was made`
   throw new CliError('INSTALL_FAILED', message, { folder: installed })
@@ -61,21 +63,29 @@ async function pack(installed: string, project: string): Promise<string> {
 export async function isInstalled(folder: string): Promise<boolean> {
   const { dependencies, devDependencies } = JSON.parse(await readText(join(folder, 'package.json')))
   const isFound = (name: string, from: string): boolean =>
-    existsSync(join(from, 'node_modules', name)) || (dirname(from) !== from && isFound(name, dirname(from)))
+    existsSync(join(from, 'node_modules', name)) ||
+    (dirname(from) !== from && isFound(name, dirname(from)))
   return Object.keys({ ...dependencies, ...devDependencies }).every((name) => isFound(name, folder))
 }
 
 /** @throws CliError INSTALL_FAILED */
 export async function install(folder: string): Promise<void> {
   // No retries: without a network they would take minutes.
-  const failure = await npm('install --no-audit --no-fund --prefer-offline --fetch-retries=0', folder)
+  const failure = await npm(
+    'install --no-audit --no-fund --prefer-offline --fetch-retries=0',
+    folder
+  )
   if (failure === undefined) return
   const message = `"npm install" failed in ${folder} (${failure}): run it again there`
   throw new CliError('INSTALL_FAILED', message, { folder })
 }
 
 /** Returns why the command failed, or undefined. */
-async function npm(command: string, cwd: string, env: NodeJS.ProcessEnv = {}): Promise<string | undefined> {
+async function npm(
+  command: string,
+  cwd: string,
+  env: NodeJS.ProcessEnv = {}
+): Promise<string | undefined> {
   // A shell is needed, because npm is a script on Windows.
   const child = spawn(`npm ${command}`, {
     cwd,

@@ -34,10 +34,22 @@ export function addInit(program: Command, terminal: Terminal): void {
     .option('--app', 'create an application in the named folder')
     .option('--react', 'create an application whose page uses React and Vite')
     .withJson()
-    .examples('halley init', 'halley init shop --react', 'halley init shop --app', 'halley init counter')
-    .action(async (path: string | undefined, { json = false, app, react }: Record<string, boolean>) => {
-      await init(path ?? APP, react ? 'react' : app || path === undefined ? 'app' : 'object', json, terminal)
-    })
+    .examples(
+      'halley init',
+      'halley init shop --react',
+      'halley init shop --app',
+      'halley init counter'
+    )
+    .action(
+      async (path: string | undefined, { json = false, app, react }: Record<string, boolean>) => {
+        await init(
+          path ?? APP,
+          react ? 'react' : app || path === undefined ? 'app' : 'object',
+          json,
+          terminal
+        )
+      }
+    )
 }
 
 export function addLabInit(lab: Command, terminal: Terminal): void {
@@ -145,7 +157,9 @@ async function scaffold(path: string, kind: Kind): Promise<Scaffold> {
   const files: string[] = []
   const template = join(TEMPLATE, kind)
   const entries = await readdir(template, { recursive: true, withFileTypes: true })
-  const sources = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name))
+  const sources = entries
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name))
   const shared = kind === 'react' ? SHARED.map((file) => join(TEMPLATE, 'app', file)) : []
   for (const source of [...shared, ...sources.sort()]) {
     const file = relative(TEMPLATE, source).split(sep).slice(1).join('/')
@@ -165,7 +179,10 @@ async function scaffold(path: string, kind: Kind): Promise<Scaffold> {
   }
   if (kind === 'app' || kind === 'react') {
     const { createOperatorKey } = await import('halley')
-    await writeFile(join(folder, OWNER_FILE), createOperatorKey().privateKey, { mode: 0o600, flag: 'wx' })
+    await writeFile(join(folder, OWNER_FILE), createOperatorKey().privateKey, {
+      mode: 0o600,
+      flag: 'wx'
+    })
     files.push(OWNER_FILE)
   }
   return { folder, files: copy === undefined ? files : [...files, copy] }
@@ -178,7 +195,12 @@ async function makeFolder(path: string, folder: string): Promise<void> {
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     if (code === 'EEXIST')
-      throw new CliError('NAME_TAKEN', `${path} already exists; nothing was changed`, { path }, error)
+      throw new CliError(
+        'NAME_TAKEN',
+        `${path} already exists; nothing was changed`,
+        { path },
+        error
+      )
     throw new CliError('FILE_UNREADABLE', `cannot make ${path}: ${message}`, { path }, error)
   }
 }

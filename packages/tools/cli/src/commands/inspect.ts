@@ -63,7 +63,10 @@ export function addInspect(program: Command, terminal: Terminal): void {
       'Show an object’s metadata. This includes its versions, code hash, owner and size, any timer failures, whether it is stuck, and the nodes that store it.'
     )
     .argument('<key>', 'key of the object', keyArgument)
-    .option('--owned', 'authenticate as the owner, to see the error messages of failed timers and merges')
+    .option(
+      '--owned',
+      'authenticate as the owner, to see the error messages of failed timers and merges'
+    )
     .withOwnerKey()
     .withOrdered()
     .withNode()
@@ -80,7 +83,10 @@ export function addInspect(program: Command, terminal: Terminal): void {
     })
 }
 
-function sizeLimit(codeHash: string | undefined, { stateBytes, valueBytes }: Inspected['limits']): number {
+function sizeLimit(
+  codeHash: string | undefined,
+  { stateBytes, valueBytes }: Inspected['limits']
+): number {
   return codeHash === undefined ? valueBytes : stateBytes
 }
 
@@ -128,7 +134,8 @@ function show(
         ['state', `${grouped(stateBytes)} of ${grouped(sizeLimit(codeHash, limits))} bytes`],
         [
           'rows',
-          rows && `${grouped(rows.count)}, with ${grouped(rows.bytes)} of ${grouped(OBJECT_ROWS_BYTES)} bytes`
+          rows &&
+            `${grouped(rows.count)}, with ${grouped(rows.bytes)} of ${grouped(OBJECT_ROWS_BYTES)} bytes`
         ],
         ...timers.map((timer) => ['timer', showTimer(timer, timerFailures)] as const),
         ...timerFailures.map((failure) => ['failure', showTimerFailure(failure, ownedBy)] as const),
@@ -179,7 +186,11 @@ function showRun(key: string): string {
 
 /** How much of each limit and budget the object has used. */
 function sharesOf({ versions, spent, limits }: Pick<Inspected, 'versions' | 'spent' | 'limits'>) {
-  const budget = (limit: string, { spent: used, allowed }: BudgetUsage['bytes']) => ({ limit, used, allowed })
+  const budget = (limit: string, { spent: used, allowed }: BudgetUsage['bytes']) => ({
+    limit,
+    used,
+    allowed
+  })
   const { operations, storage } = spent
   // A single version does not count towards the limit of concurrent ones.
   const concurrent = versions.length > 1 ? versions.length : 0
@@ -211,7 +222,9 @@ function showBudget(
 ): string | undefined {
   if (allowed === 0) return undefined
   const less =
-    penalty === 1 ? '' : ` (reduced to ${penalty === 2 ? 'a half' : `1/${penalty}`}, because it was exceeded)`
+    penalty === 1
+      ? ''
+      : ` (reduced to ${penalty === 2 ? 'a half' : `1/${penalty}`}, because it was exceeded)`
   const wait = waitMs === 0 ? '' : `; refused for another ${Math.ceil(waitMs / 1_000)} s`
   return `${grouped(spent)} of ${grouped(allowed)} ${unit} in the last minute${less}${wait}`
 }
@@ -237,13 +250,26 @@ function showOutbox({ size, waiting, failed }: OutboxSummary): string[] {
   ]
 }
 
-function showSend({ id, kind, to, method, sentAt, attempts, isAnswered, error }: SendSummary): string {
+function showSend({
+  id,
+  kind,
+  to,
+  method,
+  sentAt,
+  attempts,
+  isAnswered,
+  error
+}: SendSummary): string {
   const what = `${isAnswered ? 'onAnswer of the ' : ''}${kind} ${method} to ${to}`
-  const why = error === undefined ? '' : `; attempt ${grouped(attempts)}: ${error.code}: ${error.message}`
+  const why =
+    error === undefined ? '' : `; attempt ${grouped(attempts)}: ${error.code}: ${error.message}`
   return printableLine(`${what}, ${id}, sent ${new Date(sentAt).toISOString()}${why}`)
 }
 
-function showTimer({ name, due, every, on, failures }: Timer, kept: readonly TimerFailure[]): string {
+function showTimer(
+  { name, due, every, on, failures }: Timer,
+  kept: readonly TimerFailure[]
+): string {
   const next = every === undefined ? 'once' : `every ${grouped(every)} ms`
   const where = on === 'primary' ? '' : ', separately at each replica'
   const why = kept.some(({ timer }) => timer === name) ? '' : ', "halley logs" says why'
@@ -276,7 +302,10 @@ export function showStuck(stuck: ExplainedStuck, versions: Inspected['versions']
   ])
 }
 
-function showUpgradeFailure({ code, message }: UpgradeFailure, ownedBy: string | undefined): string {
+function showUpgradeFailure(
+  { code, message }: UpgradeFailure,
+  ownedBy: string | undefined
+): string {
   return printableLine(
     `this version is kept for the next deploy, and does not run. Its upgrade failed with ${code}${showMessage(message, ownedBy)}`
   )
@@ -285,12 +314,21 @@ function showUpgradeFailure({ code, message }: UpgradeFailure, ownedBy: string |
 function showMessage(message: string | undefined, ownedBy: string | undefined): string {
   if (message !== undefined) return `: ${message}`
   const who =
-    ownedBy === undefined ? 'an operator of the node that put it sees' : '"halley inspect --owned" shows'
+    ownedBy === undefined
+      ? 'an operator of the node that put it sees'
+      : '"halley inspect --owned" shows'
   return `; the object hides its state, so only ${who} the message`
 }
 
 /** Errors that only mean that there is nothing to show: the key is no room, the node has no rooms, or the caller may inspect but not see users. */
-const NOT_SHOWN = ['CLASS_UNKNOWN', 'KEY_INVALID', 'NOT_A_ROOM', 'NOT_A_HOME', 'RIGHT_MISSING', 'ADMIN_ONLY']
+const NOT_SHOWN = [
+  'CLASS_UNKNOWN',
+  'KEY_INVALID',
+  'NOT_A_ROOM',
+  'NOT_A_HOME',
+  'RIGHT_MISSING',
+  'ADMIN_ONLY'
+]
 
 /** A connection's info and presence are cut off after this many characters. `--json` has them whole. */
 const VALUE_CHARACTERS = 60
@@ -305,10 +343,19 @@ async function connectionsOf(target: Target, key: string): Promise<ConnectionsPa
 }
 
 function showConnections({ count, connections }: ConnectionsPage): string[] {
-  const more = count > connections.length ? `, of which these are the first ${connections.length}` : ''
+  const more =
+    count > connections.length ? `, of which these are the first ${connections.length}` : ''
   const rows = connections.map(({ id, user, address, gateway, joinedAt, info, presence }) => {
     const joined = new Date(joinedAt).toISOString()
-    const cells = [id, user ?? '-', address ?? '-', shortId(gateway), joined, brief(info), brief(presence)]
+    const cells = [
+      id,
+      user ?? '-',
+      address ?? '-',
+      shortId(gateway),
+      joined,
+      brief(info),
+      brief(presence)
+    ]
     return cells.map(printableLine)
   })
   return [
@@ -319,5 +366,8 @@ function showConnections({ count, connections }: ConnectionsPage): string[] {
 
 function brief(value: unknown): string {
   const characters = [...(JSON.stringify(value) ?? '-')]
-  return characters.slice(0, VALUE_CHARACTERS).join('') + (characters.length > VALUE_CHARACTERS ? '…' : '')
+  return (
+    characters.slice(0, VALUE_CHARACTERS).join('') +
+    (characters.length > VALUE_CHARACTERS ? '…' : '')
+  )
 }

@@ -72,7 +72,9 @@ async function* withResumeHint(pages: AsyncIterable<KeysPage>): AsyncGenerator<K
       after = page.next
     }
   } catch (error) {
-    throw after === undefined ? error : resumable(error, `to resume, add --after ${quoted(after)}`, { after })
+    throw after === undefined
+      ? error
+      : resumable(error, `to resume, add --after ${quoted(after)}`, { after })
   }
 }
 
@@ -109,23 +111,32 @@ export function addRows(program: Command, terminal: Terminal): void {
     .option('--all', 'list all rows, not just the first page')
     .withNode()
     .examples('halley rows board/plans', 'halley rows board/plans card/ --all --json')
-    .action(async (key: string, prefix = '', options: ListCommand & { readonly reverse?: boolean }) => {
-      const retries = new Retries(options, terminal)
-      const path = objectPath(key, '/rows', true)
-      const range = { prefix, reverse: options.reverse === true, limit: options.all ? 1_000 : undefined }
-      const read = (after?: string) => retries.get<ListedRows>(withQuery(path, { ...range, after }))
-      let listed = 0
-      for await (const { rows, count, bytes, next } of pagesOf(read, options.after)) {
-        for (const row of rows)
-          terminal.out(
-            options.json ? JSON.stringify(row) : printableLine(`${row.key}  ${JSON.stringify(row.value)}`)
-          )
-        if (!(await outputDrained())) return
-        listed += rows.length
-        if (next !== undefined && options.all) continue
-        const more = next === undefined ? '' : '; --all lists the rest'
-        const summary = `${grouped(listed)} of ${plural(count, 'row')}, which take ${grouped(bytes)} bytes in all`
-        return options.json ? undefined : terminal.out(summary + more)
+    .action(
+      async (key: string, prefix = '', options: ListCommand & { readonly reverse?: boolean }) => {
+        const retries = new Retries(options, terminal)
+        const path = objectPath(key, '/rows', true)
+        const range = {
+          prefix,
+          reverse: options.reverse === true,
+          limit: options.all ? 1_000 : undefined
+        }
+        const read = (after?: string) =>
+          retries.get<ListedRows>(withQuery(path, { ...range, after }))
+        let listed = 0
+        for await (const { rows, count, bytes, next } of pagesOf(read, options.after)) {
+          for (const row of rows)
+            terminal.out(
+              options.json
+                ? JSON.stringify(row)
+                : printableLine(`${row.key}  ${JSON.stringify(row.value)}`)
+            )
+          if (!(await outputDrained())) return
+          listed += rows.length
+          if (next !== undefined && options.all) continue
+          const more = next === undefined ? '' : '; --all lists the rest'
+          const summary = `${grouped(listed)} of ${plural(count, 'row')}, which take ${grouped(bytes)} bytes in all`
+          return options.json ? undefined : terminal.out(summary + more)
+        }
       }
-    })
+    )
 }

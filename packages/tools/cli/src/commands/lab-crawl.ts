@@ -56,7 +56,12 @@ export function addCrawl(lab: Command, terminal: Terminal): void {
       (address: string, earlier: string[] = []) => [...earlier, address]
     )
     .integer('--rate <nodes>', 'visit at most this many nodes per second', [1, 1_000], RATE)
-    .integer('--limit <nodes>', 'visit at most this many nodes in each crawl', [1, 1_000_000], LIMIT)
+    .integer(
+      '--limit <nodes>',
+      'visit at most this many nodes in each crawl',
+      [1, 1_000_000],
+      LIMIT
+    )
     .option(
       '--protocol <name>',
       'query a kad-dht with this protocol ID (default: the protocol that the first node speaks)'
@@ -96,7 +101,8 @@ export function addCrawl(lab: Command, terminal: Terminal): void {
         return command.error('error: name where to begin: either --bootstrap or --mainline')
       if (!/^[ -~]{0,100}$/.test(contact))
         return command.error('error: --contact takes up to 100 printable ASCII characters')
-      if (every === undefined && options.for !== undefined) return command.error('error: --for needs --every')
+      if (every === undefined && options.for !== undefined)
+        return command.error('error: --for needs --every')
       const everyMs = every === undefined ? undefined : parseDuration(every)
       if (everyMs !== undefined && (everyMs < EVERY_MS.least || everyMs > EVERY_MS.most))
         return command.error('error: --every takes from 1s to 7d')
@@ -106,7 +112,12 @@ export function addCrawl(lab: Command, terminal: Terminal): void {
       // On Ctrl-C, the partial results are still written.
       void stop.requested.then(() => stopEarly.abort())
       const { rate = RATE, limit = LIMIT } = options
-      const plan = { bootstrap: (mainline ?? bootstrap).join(' '), rate, limit, stopEarly: stopEarly.signal }
+      const plan = {
+        bootstrap: (mainline ?? bootstrap).join(' '),
+        rate,
+        limit,
+        stopEarly: stopEarly.signal
+      }
       try {
         if (everyMs === undefined) await crawlOnce(lab, plan, options, terminal)
         else await crawlAtIntervals(lab, { ...plan, everyMs }, options, terminal)
@@ -163,7 +174,8 @@ async function crawlAtIntervals(
   let crawled = 0
   let isAnswered = false
   const summary = await lab.crawlSeries(
-    (protocol, known) => walkerFor(lab, { ...options, ...(protocol && { protocol }) }, terminal, known),
+    (protocol, known) =>
+      walkerFor(lab, { ...options, ...(protocol && { protocol }) }, terminal, known),
     {
       ...plan,
       folder,
@@ -174,7 +186,9 @@ async function crawlAtIntervals(
       warn: (text) => terminal.err(printableLine(`Warning: ${text}`)),
       waiting: (until) => {
         if (crawled === 0) log(`Continuing the crawls in ${folder}. The next is due at ${until}`)
-        terminal.status?.(`The next crawl is due at ${until}. ${join(folder, 'report.html')} is up to date`)
+        terminal.status?.(
+          `The next crawl is due at ${until}. ${join(folder, 'report.html')} is up to date`
+        )
       },
       crawled: (crawl) => {
         crawled++
@@ -195,20 +209,29 @@ async function crawlAtIntervals(
     throw silent(bootstrap, String(summary.latest?.failure))
 }
 
-async function writeReport(folder: string, options: CrawlCommand, terminal: Terminal): Promise<void> {
+async function writeReport(
+  folder: string,
+  options: CrawlCommand,
+  terminal: Terminal
+): Promise<void> {
   const lab = await import('@halley/lab')
-  if (lab.isSeries(folder)) printSeries(lab, await lab.reportSeries(folder), folder, options, terminal)
+  if (lab.isSeries(folder))
+    printSeries(lab, await lab.reportSeries(folder), folder, options, terminal)
   else printCrawl(lab, await lab.reportInterrupted(folder), folder, options, terminal)
 }
 
 function showProgress(share: number, terminal: Terminal): void {
-  terminal.status?.(`${Math.floor(100 * share)} % of the nodes known so far; Ctrl-C writes what is there`)
+  terminal.status?.(
+    `${Math.floor(100 * share)} % of the nodes known so far; Ctrl-C writes what is there`
+  )
 }
 
 function silent(bootstrap: string, why: string): CliError {
   const wasAsked = !/^(?:OFFLINE, )?(?:NO_ROUTE|OUT_OF_RANGE|UNSUPPORTED_TRANSPORT)/.test(why)
   const finding = wasAsked ? 'nobody answers at' : 'the crawler cannot reach'
-  return new CliError('NETWORK_SILENT', printableLine(`${finding} ${bootstrap}: ${why}`), { bootstrap })
+  return new CliError('NETWORK_SILENT', printableLine(`${finding} ${bootstrap}: ${why}`), {
+    bootstrap
+  })
 }
 
 async function walkerFor(
@@ -236,7 +259,9 @@ function printCrawl(
   const answered = agents.reduce((sum, [, nodes]) => sum + nodes, 0)
   const settings: object = study.variants[0]?.settings ?? {}
   const warnings = lab.warningsOf(study).filter(({ kind }) => kind === 'run')
-  const names = ['latency.p50', 'latency.p99', 'entries.mean', 'stale'].filter((name) => name in metrics)
+  const names = ['latency.p50', 'latency.p99', 'entries.mean', 'stale'].filter(
+    (name) => name in metrics
+  )
   const programs = agents.slice(0, AGENTS).map(([agent, nodes]) => [agent, String(nodes)])
   const states = Object.entries(outcomes).flatMap(([state, counts]) =>
     Object.entries(counts).map(([outcome, nodes]) => [state, outcome, String(nodes)])
@@ -256,7 +281,15 @@ function printCrawl(
     ),
     `Who knows whom: ${join(folder, 'graph.graphml')}`
   ]
-  const data = { folder, settings, warnings, metrics, answered, outcomes, agents: Object.fromEntries(agents) }
+  const data = {
+    folder,
+    settings,
+    warnings,
+    metrics,
+    answered,
+    outcomes,
+    agents: Object.fromEntries(agents)
+  }
   terminal.out(json ? JSON.stringify(data) : lines.join('\n'))
 }
 
@@ -278,7 +311,9 @@ function printSeries(
 
 function ending(warnings: readonly string[], folder: string): string[] {
   return [
-    ...(warnings.length > 0 ? ['', 'Warnings', ...warnings.map((text) => `  ${printableLine(text)}`)] : []),
+    ...(warnings.length > 0
+      ? ['', 'Warnings', ...warnings.map((text) => `  ${printableLine(text)}`)]
+      : []),
     '',
     `Open ${join(folder, 'report.html')}`
   ]

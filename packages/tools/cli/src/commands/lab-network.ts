@@ -26,9 +26,10 @@ export function runningNetwork(options: NodesOptions, terminal: Terminal): Runni
   const anyNode = { ...options, node: nodes[0] as string, failover: failoverOf(nodes) }
   const retries = new Retries(anyNode, terminal)
   const readAt = async <Body>(node: string, path: string): Promise<Body | undefined> => {
-    const reply = await ask<Body>({ ...options, node }, { method: 'GET', path, isOneOfMany: true }).catch(
-      asResult
-    )
+    const reply = await ask<Body>(
+      { ...options, node },
+      { method: 'GET', path, isOneOfMany: true }
+    ).catch(asResult)
     return reply instanceof CliError ? undefined : reply.body
   }
   return {
@@ -45,19 +46,26 @@ export function runningNetwork(options: NodesOptions, terminal: Terminal): Runni
       )
       const reply = await ask<Answer>(anyNode, { method: 'GET', path }).catch(asResult)
       if (reply instanceof CliError) return { error: reply.code }
-      return { answers: (reply.body.siblings ?? [reply.body]).map(({ value = null }) => fromJson(value)) }
+      return {
+        answers: (reply.body.siblings ?? [reply.body]).map(({ value = null }) => fromJson(value))
+      }
     },
     delete: async (key) => {
       const reply = await ask(anyNode, { method: 'DELETE', path: objectPath(key) }).catch(asResult)
       return !(reply instanceof CliError) || reply.code === 'NOT_FOUND'
     },
-    logs: (node, key, after) => readAt<Logged>(node, withQuery(objectPath(key, '/logs'), { after })),
+    logs: (node, key, after) =>
+      readAt<Logged>(node, withQuery(objectPath(key, '/logs'), { after })),
     isWhole: async () => {
-      const named = await Promise.all(nodes.map((node) => readAt<{ id: string }>(node, '/v1/status')))
+      const named = await Promise.all(
+        nodes.map((node) => readAt<{ id: string }>(node, '/v1/status'))
+      )
       const known = await Promise.all(
         nodes.map((node) => readAt<{ peers: { id: string }[] }>(node, '/v1/peers'))
       )
-      return known.every((one) => one?.peers.every(({ id }) => named.some((node) => node?.id === id)))
+      return known.every((one) =>
+        one?.peers.every(({ id }) => named.some((node) => node?.id === id))
+      )
     }
   }
 }

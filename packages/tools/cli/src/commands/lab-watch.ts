@@ -30,7 +30,9 @@ interface WatchCommand extends NodeOptions {
   readonly out?: string
 }
 
-const MONITOR = fileURLToPath(new URL('../../../../../examples/lifetimes/lifetimes.aso.js', import.meta.url))
+const MONITOR = fileURLToPath(
+  new URL('../../../../../examples/lifetimes/lifetimes.aso.js', import.meta.url)
+)
 /** The object collects its replicas' observations after this many probes. */
 const PROBES_PER_COLLECTION = 6
 /** A gap of more intervals than this means that a probe has missed the node. Timers may be late by half an interval. */
@@ -72,7 +74,10 @@ export function addLabWatch(lab: Command, terminal: Terminal): void {
     .description(
       'Measure how long the nodes of a running Halley network stay online. The first run creates objects that observe their neighbours. Run the same command again to collect their observations.'
     )
-    .argument('<keys...>', 'keys of the observing objects; each object observes up to 20 nodes near its key')
+    .argument(
+      '<keys...>',
+      'keys of the observing objects; each object observes up to 20 nodes near its key'
+    )
     .option(
       '--every <duration>',
       'make new objects record their neighbours at this interval',
@@ -130,7 +135,9 @@ async function periodsAt(retries: Retries, key: string): Promise<PeriodsByNode |
 
 /** The object's timers tell its intervals. @throws CliError OBJECT_FOREIGN */
 async function watcherAt(retries: Retries, key: string): Promise<Watcher> {
-  const { versions } = await retries.get<{ versions: { timers?: Timer[] }[] }>(objectPath(key, '/inspect'))
+  const { versions } = await retries.get<{ versions: { timers?: Timer[] }[] }>(
+    objectPath(key, '/inspect')
+  )
   const timers = versions.flatMap(({ timers = [] }) => timers)
   const [everyMs, collectMs] = ['look', 'collect'].map(
     (name) => timers.find((one) => one.name === name)?.every
@@ -140,7 +147,11 @@ async function watcherAt(retries: Retries, key: string): Promise<Watcher> {
 }
 
 /** The filter `inSight` for an object, or undefined if it sees all nodes. In a large overlay, a node that joins near the key hides the farthest one. */
-async function sightOf(retries: Retries, key: string, periods: object): Promise<Observations['inSight']> {
+async function sightOf(
+  retries: Retries,
+  key: string,
+  periods: object
+): Promise<Observations['inSight']> {
   if (Object.keys(periods).length <= REPLICAS) return undefined
   if ((await retries.get('/v1/status')).placement !== 'xor') return undefined
   const { nearest } = await import('@halley/network')
@@ -148,14 +159,19 @@ async function sightOf(retries: Retries, key: string, periods: object): Promise<
 }
 
 function foreign(key: string): CliError {
-  return new CliError('OBJECT_FOREIGN', `${key} is another object, which does not record lifetimes`, { key })
+  return new CliError(
+    'OBJECT_FOREIGN',
+    `${key} is another object, which does not record lifetimes`,
+    { key }
+  )
 }
 
 function isCollected(value: unknown): value is PeriodsByNode {
   if (!isPlainObject(value)) return false
   return Object.values(value).every(
     (periods) =>
-      Array.isArray(periods) && periods.every((one) => Array.isArray(one) && one.every(Number.isFinite))
+      Array.isArray(periods) &&
+      periods.every((one) => Array.isArray(one) && one.every(Number.isFinite))
   )
 }
 
@@ -175,7 +191,9 @@ export function sessionsOf(seen: readonly Observations[]): Session[] {
     // A node has left if a later probe missed it, although the nodes that were up then cannot have hidden it.
     const hasLeft = (node: string, last: number): boolean => {
       const missedBy = last + SLACK * everyMs
-      const others = entries.filter(([, its]) => its.some(([from, to]) => from <= missedBy && to > last))
+      const others = entries.filter(([, its]) =>
+        its.some(([from, to]) => from <= missedBy && to > last)
+      )
       return latest > missedBy && inSight([node, ...others.map(([other]) => other)]).includes(node)
     }
     return entries.flatMap(([node, ofNode]) =>
@@ -191,7 +209,10 @@ export function sessionsOf(seen: readonly Observations[]): Session[] {
       for (const period of periods) {
         const before = joined.at(-1)
         // An object that has not seen the node leave says nothing about the time after its last collection.
-        if (before === undefined || (!before.isUp && period.first > before.last + SLACK * before.everyMs))
+        if (
+          before === undefined ||
+          (!before.isUp && period.first > before.last + SLACK * before.everyMs)
+        )
           joined.push(period)
         else if (period.last > before.last || (period.last === before.last && period.isUp))
           Object.assign(before, period, { first: before.first })
@@ -244,14 +265,18 @@ function show(
     first && `  halley lab watch ${[...found, ...made].map(({ key }) => quoted(key)).join(' ')}`,
     ...found.map((one) => `${intervalsOf(one)}.`)
   ]
-  if (sessions.length === 0) return joinPresent([...objects, found.length > 0 && 'Nothing is collected yet.'])
+  if (sessions.length === 0)
+    return joinPresent([...objects, found.length > 0 && 'Nothing is collected yet.'])
   const up = sessions.filter(({ isUp }) => isUp).length
   const median = medianOf(sessions)
   const rows = [
     ['nodes', String(new Set(sessions.map(({ node }) => node)).size)],
     ['sessions', `${sessions.length}: ${sessions.length - up} ended, ${up} still up`],
     ['watched for', showDuration(Math.max(...sessions.map(({ to }) => to)))],
-    ['median session seen', median === undefined ? 'unknown: too few have ended' : showDuration(median)],
+    [
+      'median session seen',
+      median === undefined ? 'unknown: too few have ended' : showDuration(median)
+    ],
     ['note', MEDIAN_NOTE]
   ]
   const written = out !== undefined && `\nWritten to ${out}: an experiment reads it as churn.trace`

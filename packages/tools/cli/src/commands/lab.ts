@@ -41,8 +41,19 @@ interface CometCommand extends Pick<RunCommand, 'out' | 'replace' | 'threads' | 
 export function addLab(program: Command, terminal: Terminal): void {
   const lab = program
     .command('lab')
-    .description('Run experiments on distributed hash tables, and produce tables and plots for papers.')
-  for (const add of [addLabInit, addRun, addComet, addList, addCompare, addWhy, addCrawl, addLabWatch])
+    .description(
+      'Run experiments on distributed hash tables, and produce tables and plots for papers.'
+    )
+  for (const add of [
+    addLabInit,
+    addRun,
+    addComet,
+    addList,
+    addCompare,
+    addWhy,
+    addCrawl,
+    addLabWatch
+  ])
     add(lab, terminal)
 }
 
@@ -52,7 +63,10 @@ function addRun(lab: Command, terminal: Terminal): void {
     .description(
       'Run an experiment and write its results to a folder. If you interrupt it, run the same command again to resume.'
     )
-    .argument('[experiment]', 'path of the experiment’s YAML file, or the name of a bundled experiment')
+    .argument(
+      '[experiment]',
+      'path of the experiment’s YAML file, or the name of a bundled experiment'
+    )
     .addOption(
       new Option(
         '--on <place>',
@@ -66,7 +80,12 @@ function addRun(lab: Command, terminal: Terminal): void {
       'write the results to this folder (default: the experiment’s name followed by -results, -local-results or -network-results)'
     )
     .option('--replace', 'discard any results in the output folder and measure again')
-    .integer('--threads <count>', 'run this many simulations in parallel', [1, 256], 'the number of cores')
+    .integer(
+      '--threads <count>',
+      'run this many simulations in parallel',
+      [1, 256],
+      'the number of cores'
+    )
     .withNodes()
     .examples(
       'halley lab run experiment.yaml',
@@ -98,13 +117,19 @@ function addComet(lab: Command, terminal: Terminal): void {
     )
     .option('--quick', 'run a small trial; its numbers are not comparable with the paper’s')
     .option('--replace', 'discard any results in the output folder and measure again')
-    .integer('--threads <count>', 'run this many simulations in parallel', [1, 256], 'the number of cores')
+    .integer(
+      '--threads <count>',
+      'run this many simulations in parallel',
+      [1, 256],
+      'the number of cores'
+    )
     .withJson()
     .examples('halley lab comet', 'halley lab comet --quick')
     .action(async ({ out, json, quick = false, replace = false, ...options }: CometCommand) => {
       const { evaluateComet } = await import('@halley/lab')
       const folder = out ?? (quick ? 'comet-quick' : 'comet-evaluation')
-      const progress: Lab.CometProgress = (part, share) => terminal.status?.(`${bar(share)}  ${part}`)
+      const progress: Lab.CometProgress = (part, share) =>
+        terminal.status?.(`${bar(share)}  ${part}`)
       const { title, table, warnings, results } = await interruptible((signal) =>
         evaluateComet({ ...options, folder, quick, replace, signal, progress })
       ).finally(() => terminal.status?.(''))
@@ -125,7 +150,9 @@ function addList(lab: Command, terminal: Terminal): void {
     .action(async (name: string | undefined, { json }: JsonOption) => {
       const all = await (await import('@halley/lab')).listExperiments()
       if (name === undefined)
-        return terminal.out(json ? JSON.stringify(all.map(listedAsJson)) : all.map(showListed).join('\n'))
+        return terminal.out(
+          json ? JSON.stringify(all.map(listedAsJson)) : all.map(showListed).join('\n')
+        )
       const found = all.find((one) => one.name === name)
       if (found === undefined)
         return command.error(`error: there is no experiment ${name}; there are ${namesOf(all)}`)
@@ -137,11 +164,21 @@ function namesOf(all: readonly Lab.Listed[]): string {
   return all.map(({ name }) => name).join(', ')
 }
 
-function listedAsJson({ name, seconds, experiment: { title, source }, published }: Lab.Listed): object {
+function listedAsJson({
+  name,
+  seconds,
+  experiment: { title, source },
+  published
+}: Lab.Listed): object {
   return { name, title, source, seconds, published }
 }
 
-function showListed({ name, seconds, experiment: { title, source }, published }: Lab.Listed): string {
+function showListed({
+  name,
+  seconds,
+  experiment: { title, source },
+  published
+}: Lab.Listed): string {
   const missed = published.filter((one) => one.missed !== undefined)
   const met = `${published.length - missed.length} of ${plural(published.length, 'published result')} met`
   const unchecked = published.filter(({ basis }) => basis === 'unchecked').length
@@ -191,7 +228,9 @@ function addWhy(lab: Command, terminal: Terminal): void {
         .traceOf(folder, number, (share) => terminal.status?.(bar(share)))
         .finally(() => terminal.status?.(''))
       if (story === undefined)
-        terminal.out(json === true ? 'null' : 'No lookup failed. Name one by its line in lookups.jsonl.')
+        terminal.out(
+          json === true ? 'null' : 'No lookup failed. Name one by its line in lookups.jsonl.'
+        )
       else terminal.out(json === true ? JSON.stringify(story) : lab.explainLookup(story))
     })
 }
@@ -200,10 +239,13 @@ async function runLab(command: Command, typed: string, terminal: Terminal): Prom
   const { on, out, replace = false, threads, json } = command.opts<RunCommand>()
   if (on !== 'network' && command.getOptionValueSource('node') === 'cli')
     command.error('error: --node needs --on network')
-  const network = on === 'network' ? runningNetwork(command.opts<RunCommand>(), terminal) : undefined
+  const network =
+    on === 'network' ? runningNetwork(command.opts<RunCommand>(), terminal) : undefined
   const lab = await import('@halley/lab')
   const file = await findFile(command, lab, typed)
-  const text = await readText(file).catch((error: Error) => command.error(`error: ${error.message}`))
+  const text = await readText(file).catch((error: Error) =>
+    command.error(`error: ${error.message}`)
+  )
   let experiment: Lab.Experiment
   try {
     experiment = lab.readExperiment(text, file, lab.metricFault, on)
@@ -214,17 +256,29 @@ async function runLab(command: Command, typed: string, terminal: Terminal): Prom
     throw new CommanderError(2, 'halley.experiment', error.message)
   }
   const folder =
-    out ?? `${file === '-' ? 'stdin' : basename(file, extname(file))}${on === 'sim' ? '' : `-${on}`}-results`
+    out ??
+    `${file === '-' ? 'stdin' : basename(file, extname(file))}${on === 'sim' ? '' : `-${on}`}-results`
   const show = ({ share, finished, runs, secondsLeft }: Lab.Progress) => {
     const left = secondsLeft === undefined ? '' : `, ${about(secondsLeft)} left`
     terminal.status?.(`${bar(share)}  ${finished} of ${plural(runs, 'run')}${left}`)
   }
   const study = await interruptible((signal) =>
-    lab.runExperiment(experiment, { folder, on, network, replace, threads, text, signal, progress: show })
+    lab.runExperiment(experiment, {
+      folder,
+      on,
+      network,
+      replace,
+      threads,
+      text,
+      signal,
+      progress: show
+    })
   ).finally(() => terminal.status?.(''))
   const verdicts = lab.verdictsOf(study)
   terminal.out(json ? showJson(lab, study, folder) : showStudy(lab, study, folder))
-  const isOpen = study.variants.some(({ results }) => results.some(({ objects }) => objects?.isOpen))
+  const isOpen = study.variants.some(({ results }) =>
+    results.some(({ objects }) => objects?.isOpen)
+  )
   if (study.interrupted !== undefined)
     throw new CliError(
       'INTERRUPTED',
@@ -232,7 +286,8 @@ async function runLab(command: Command, typed: string, terminal: Terminal): Prom
     )
   // The command fails if a mean is out of bounds, also where the seeds leave the expectation undecided.
   const misses = verdicts.filter(
-    ({ found, expectation: { low, high } }) => found === undefined || found.mean < low || found.mean > high
+    ({ found, expectation: { low, high } }) =>
+      found === undefined || found.mean < low || found.mean > high
   )
   const undecided = misses.filter(({ outcome }) => outcome === 'undecided').length
   const how = undecided === 0 ? 'missed' : `missed on average (${undecided} undecided)`
@@ -267,7 +322,10 @@ async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Prom
   const controller = new AbortController()
   void stop.requested.then(() =>
     controller.abort(
-      new CliError('INTERRUPTED', 'stopped; finished runs are kept, and the same command resumes from there')
+      new CliError(
+        'INTERRUPTED',
+        'stopped; finished runs are kept, and the same command resumes from there'
+      )
     )
   )
   try {
@@ -394,7 +452,8 @@ function showComparison(lab: typeof Lab, comparison: Lab.Comparison): string {
       printableLine(`  ${setting}: ${before} → ${after}`)
     )
     const table = columns([['', 'before', 'after', 'difference', ''], ...rows])
-    const heading = settings.length > 0 && 'Settings that differ (times in milliseconds, shares from 0 to 1)'
+    const heading =
+      settings.length > 0 && 'Settings that differ (times in milliseconds, shares from 0 to 1)'
     return joinPresent([title, table, heading, ...settings])
   })
   const isAlone = variants.some(({ seeds }) => seeds < 2)

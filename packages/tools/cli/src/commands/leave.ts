@@ -48,7 +48,8 @@ export function addLeave(program: Command, terminal: Terminal): void {
     .withNode()
     .examples('halley leave --self --node http://127.0.0.1:7070', 'halley leave 12D3KooW…')
     .action((member: string | undefined, options: LeaveCommand) => {
-      if (member !== undefined && options.self) command.error('error: give either a member or --self')
+      if (member !== undefined && options.self)
+        command.error('error: give either a member or --self')
       return leave(member, options, terminal)
     })
 }
@@ -62,9 +63,15 @@ export async function leave(
 ): Promise<void> {
   // Any node can remove a member, but no node may leave in place of another.
   const target =
-    member === undefined ? firstNode(nodes) : await oneNode({ ...nodes, json: json === true }, terminal)
+    member === undefined
+      ? firstNode(nodes)
+      : await oneNode({ ...nodes, json: json === true }, terminal)
   if (member === undefined && !self && !(await isConfirmed(target, terminal, warningMs))) return
-  const { body, status } = await ask(target, { method: 'POST', path: '/v1/leave', body: { member } })
+  const { body, status } = await ask(target, {
+    method: 'POST',
+    path: '/v1/leave',
+    body: { member }
+  })
   const id = String(body.member)
   if (status === 202) await untilGone(id, target, json === true, terminal)
   if (json) terminal.out(JSON.stringify({ event: 'left', member: id }))
@@ -72,7 +79,11 @@ export async function leave(
 }
 
 /** Confirms that the node should leave although the command names no member. At a terminal, the user is asked. */
-async function isConfirmed(target: Target, terminal: Terminal, warningMs: number): Promise<boolean> {
+async function isConfirmed(
+  target: Target,
+  terminal: Terminal,
+  warningMs: number
+): Promise<boolean> {
   const { members, leaving } = await getJson<RingView>(target, '/v1/ring')
   if (leaving !== undefined) return true
   const name = `${members.find((member) => member.self)?.id} at ${target.node}`
@@ -90,7 +101,12 @@ async function isConfirmed(target: Target, terminal: Terminal, warningMs: number
 }
 
 /** Prints the progress until the node has left. The node keeps answering for two seconds after that. */
-async function untilGone(id: string, target: Target, json: boolean, terminal: Terminal): Promise<void> {
+async function untilGone(
+  id: string,
+  target: Target,
+  json: boolean,
+  terminal: Terminal
+): Promise<void> {
   for (let printed = ''; ; await setTimeout(POLL_MS)) {
     const { leaving, copiesLeft } = await ringOf(id, target)
     if (leaving === undefined || leaving === 'gone') return

@@ -42,7 +42,11 @@ export function addLogs(program: Command, terminal: Terminal): void {
     .description(
       'Show the log of a class or an object. For a class, the log lines and failures of its instances are collected from all nodes. For a single object, each node has only the lines from the handlers that it ran itself.'
     )
-    .argument('<key>', 'name of a class, CLASS/ID for one instance, or the name of an object', keyArgument)
+    .argument(
+      '<key>',
+      'name of a class, CLASS/ID for one instance, or the name of an object',
+      keyArgument
+    )
     .option('--follow', 'keep printing new lines until interrupted')
     .withOrdered()
     .withNodes()
@@ -63,7 +67,9 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
   const anyNode = { ...(targets[0] as Target), failover: failoverOf(nodesOf(node)) }
   const ofClass = new ClassLog(isAskedSingly ? undefined : anyNode, key, warn)
   const silenceMs = targets.length > 1 ? SILENCE_MS : undefined
-  const ofObject = targets.map((target) => nodeLog(target, objectPath(key, '/logs', ordered), silenceMs))
+  const ofObject = targets.map((target) =>
+    nodeLog(target, objectPath(key, '/logs', ordered), silenceMs)
+  )
   // A line names its instance if the key is a class, and otherwise its node if there are several.
   const sourceOf = ({ id, node }: NodeLine): string | undefined => {
     if (ofClass.isWhole && id !== undefined) return printableLine(id)
@@ -83,7 +89,9 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
   if (!ofClass.isFound && failures.length === targets.length) throw failures[0]
   failures.forEach(onFailure)
   if (print([kept, ...first]) === 0 && !json)
-    terminal.out(`nothing was logged for ${key}${ofClass.isFound ? '' : ' here'}${follow ? ' so far' : ''}`)
+    terminal.out(
+      `nothing was logged for ${key}${ofClass.isFound ? '' : ' here'}${follow ? ' so far' : ''}`
+    )
   if (!json && !ofClass.isFound) {
     const path = objectPath(key, '/inspect', ordered)
     for (const line of await failuresKept(anyNode, path, first.flat(), warn)) terminal.out(line)
@@ -108,7 +116,9 @@ async function failuresKept(
   warn: (text: string) => void
 ): Promise<string[]> {
   const hasFailedTick = logged.some(({ event, failed }) => event === 'timer' && failed)
-  const answer = await ask<Inspected>(target, { method: 'GET', path, silenceMs: SILENCE_MS }).catch(asResult)
+  const answer = await ask<Inspected>(target, { method: 'GET', path, silenceMs: SILENCE_MS }).catch(
+    asResult
+  )
   if (!(answer instanceof CliError)) {
     const { versions, stuck = [] } = answer.body
     const ticks = versions.flatMap(({ timerFailures = [], ownedBy }) =>
@@ -168,12 +178,17 @@ class ClassLog {
       for (let page = 0; page < PAGES; page++) {
         // The cursor `next` is valid at any node, so a failover loses nothing.
         const path = `${classPath(this.#name, 'logs')}?${this.#query}`
-        const { body } = await ask<ClassLogs>(this.#target, { method: 'GET', path, isOneOfMany: true })
+        const { body } = await ask<ClassLogs>(this.#target, {
+          method: 'GET',
+          path,
+          isOneOfMany: true
+        })
         const { lines: more, next, hasMore, lost, silent } = body
         this.isFound = true
         this.#query.set('next', next)
         lines.push(...more)
-        if (lost && before !== null) this.#warn('some lines were dropped here, because they came too fast')
+        if (lost && before !== null)
+          this.#warn('some lines were dropped here, because they came too fast')
         const missing = silent.map((node) => node.slice(-8)).join(', ')
         this.#say(
           missing &&
@@ -182,7 +197,8 @@ class ClassLog {
         if (!hasMore) break
       }
     } catch (error) {
-      if (!(error instanceof CliError) || !(NO_CLASS.has(error.code) || lines.length > 0)) throw error
+      if (!(error instanceof CliError) || !(NO_CLASS.has(error.code) || lines.length > 0))
+        throw error
       if (error.code === 'RIGHT_MISSING' && this.isWhole)
         this.#say(`if ${this.#name} is a class, its logs need the right operate`)
     }

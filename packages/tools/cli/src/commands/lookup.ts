@@ -21,6 +21,8 @@ export function addLookup(program: Command, terminal: Terminal): void {
     .action(async (key: string, { json, ordered, ...target }: ObjectOptions) => {
       const path = withQuery(`/v1/lookup/${encodeURIComponent(key)}`, { ordered })
       const body = await getJson<{ nodes: string[] }>(target, path)
-      terminal.out(json ? JSON.stringify(body) : columns(body.nodes.map((id, at) => [String(at + 1), id])))
+      terminal.out(
+        json ? JSON.stringify(body) : columns(body.nodes.map((id, at) => [String(at + 1), id]))
+      )
     })
 }

@@ -50,7 +50,8 @@ export function addQuery(program: Command, terminal: Terminal): void {
       if (called === '') command.error("error: argument 'function' is empty")
       const path = `/v1/queries/${name}/${encodeURIComponent(called)}`
       const args = toJson(methodArguments(command, typed))
-      if (options.watch) return watch(withQuery(path, { args: JSON.stringify(args) }), options, terminal)
+      if (options.watch)
+        return watch(withQuery(path, { args: JSON.stringify(args) }), options, terminal)
       const body = await new Retries(options, terminal).post(path, args)
       if (options.json) terminal.out(JSON.stringify(body))
       else printValue(terminal, body.value)
@@ -106,62 +107,82 @@ export function addIndex(program: Command, terminal: Terminal): void {
       'halley index lot bids ann --count',
       `halley index lot ending --filter '{"price":{"lt":20}}'`
     )
-    .action(async (name: string, index: string | undefined, values: string[], options: IndexCommand) => {
-      const retries = new Retries(options, terminal)
-      if (!index) {
-        const body = await retries.get(`/v1/indexes/${name}`)
-        const lines = showIndexes(body.indexes as IndexStatus[])
-        return terminal.out(
-          options.json ? JSON.stringify(body) : lines.join('\n') || `${name} has no indexes`
-        )
-      }
-      const view = (await retries.get<ClassList>('/v1/classes')).classes.find((one) => one.name === name)
-      const definition = view?.versions.findLast(({ indexes = {} }) => Object.hasOwn(indexes, index))
-        ?.indexes?.[index]
-      // The node explains an unknown class or index.
-      const where = definition === undefined ? {} : whereOf(command, definition, values)
-      const filter =
-        options.filter === undefined ? undefined : parsedValue(command, '--filter', options.filter)
-      const query = { where: jsonParameter(where), filter: jsonParameter(filter) }
-      const path = `/v1/indexes/${name}/${encodeURIComponent(index)}`
-      const note = ({ unindexed, isProvisional }: Omit<IndexPage, 'items'>): void => {
-        if (isProvisional) terminal.err(PROVISIONAL)
-        if (unindexed)
-          terminal.err(
-            `note: the index cannot hold ${plural(unindexed, 'instance')}; "halley index ${name}" says why`
+    .action(
+      async (name: string, index: string | undefined, values: string[], options: IndexCommand) => {
+        const retries = new Retries(options, terminal)
+        if (!index) {
+          const body = await retries.get(`/v1/indexes/${name}`)
+          const lines = showIndexes(body.indexes as IndexStatus[])
+          return terminal.out(
+            options.json ? JSON.stringify(body) : lines.join('\n') || `${name} has no indexes`
           )
-      }
-      if (options.count) {
-        const body = await retries.get(withQuery(`${path}/count`, query))
-        terminal.out(options.json ? JSON.stringify(body) : String(body.count))
-        return note(body)
-      }
-      const range = { limit: options.limit ?? (options.all ? 1_000 : 100), reverse: options.reverse === true }
-      const read = (after?: string) => retries.get<IndexPage>(withQuery(path, { ...query, ...range, after }))
-      for await (const page of pagesOf(read, options.after)) {
-        const { items, isPartial, next } = page
-        if (items.length > 0 || !isPartial) printPage(terminal, page, options.json === true)
-        if (next !== undefined && !options.all) {
-          const why = isPartial ? 'the filter has scanned as many entries as one page may' : 'there are more'
-          terminal.err(`${why}; add --all, or --after ${next}`)
         }
-        if (next === undefined || !options.all) return note(page)
-        if (!(await outputDrained())) return
+        const view = (await retries.get<ClassList>('/v1/classes')).classes.find(
+          (one) => one.name === name
+        )
+        const definition = view?.versions.findLast(({ indexes = {} }) =>
+          Object.hasOwn(indexes, index)
+        )?.indexes?.[index]
+        // The node explains an unknown class or index.
+        const where = definition === undefined ? {} : whereOf(command, definition, values)
+        const filter =
+          options.filter === undefined
+            ? undefined
+            : parsedValue(command, '--filter', options.filter)
+        const query = { where: jsonParameter(where), filter: jsonParameter(filter) }
+        const path = `/v1/indexes/${name}/${encodeURIComponent(index)}`
+        const note = ({ unindexed, isProvisional }: Omit<IndexPage, 'items'>): void => {
+          if (isProvisional) terminal.err(PROVISIONAL)
+          if (unindexed)
+            terminal.err(
+              `note: the index cannot hold ${plural(unindexed, 'instance')}; "halley index ${name}" says why`
+            )
+        }
+        if (options.count) {
+          const body = await retries.get(withQuery(`${path}/count`, query))
+          terminal.out(options.json ? JSON.stringify(body) : String(body.count))
+          return note(body)
+        }
+        const range = {
+          limit: options.limit ?? (options.all ? 1_000 : 100),
+          reverse: options.reverse === true
+        }
+        const read = (after?: string) =>
+          retries.get<IndexPage>(withQuery(path, { ...query, ...range, after }))
+        for await (const page of pagesOf(read, options.after)) {
+          const { items, isPartial, next } = page
+          if (items.length > 0 || !isPartial) printPage(terminal, page, options.json === true)
+          if (next !== undefined && !options.all) {
+            const why = isPartial
+              ? 'the filter has scanned as many entries as one page may'
+              : 'there are more'
+            terminal.err(`${why}; add --all, or --after ${next}`)
+          }
+          if (next === undefined || !options.all) return note(page)
+          if (!(await outputDrained())) return
+        }
       }
-    })
+    )
 }
 
-function whereOf(command: Command, { key, types = {} }: IndexDefinition, values: readonly string[]): Value {
+function whereOf(
+  command: Command,
+  { key, types = {} }: IndexDefinition,
+  values: readonly string[]
+): Value {
   const bounds = Object.keys(BOUNDS).flatMap((name) => {
     const text: string | undefined = command.getOptionValue(name)
     return text === undefined ? [] : [[name, text] as const]
   })
   // The values fix the first fields of the key, and all bounds apply to the field after them.
   if (values.length + (bounds.length > 0 ? 1 : 0) > key.length)
-    command.error(printableLine(`error: the key has only ${plural(key.length, 'field')}: ${key.join(', ')}`))
+    command.error(
+      printableLine(`error: the key has only ${plural(key.length, 'field')}: ${key.join(', ')}`)
+    )
   const read = (field: string, text: string): Value => {
     // A field that is declared as text takes 12 as text.
-    if (text === '' || (types[field] === 'string' && !/^(?:"|null$|\{\s*"in"\s*:)/.test(text))) return text
+    if (text === '' || (types[field] === 'string' && !/^(?:"|null$|\{\s*"in"\s*:)/.test(text)))
+      return text
     if (types[field] === 'bigint' && /^-?\d+$/.test(text)) return BigInt(text)
     return parsedValue(command, field, text)
   }
@@ -177,7 +198,8 @@ function whereOf(command: Command, { key, types = {} }: IndexDefinition, values:
 }
 
 function parsedValue(command: Command, name: string, text: string): Value {
-  const refuse = (reason: string) => command.error(printableLine(`error: the value of ${name}: ${reason}`))
+  const refuse = (reason: string) =>
+    command.error(printableLine(`error: the value of ${name}: ${reason}`))
   return parseOr(() => typedValue(text) ?? null, refuse)
 }
 

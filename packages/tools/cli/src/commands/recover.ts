@@ -39,7 +39,8 @@ export function addRecover(program: Command, terminal: Terminal): void {
       const { json, dryRun, yes } = options
       const plan = await recover(options, true)
       const isNeeded = changesAnything(plan)
-      if (!json) terminal.out(isNeeded ? [...showPlan(plan), ...showMissing(plan)].join('\n') : NOT_NEEDED)
+      if (!json)
+        terminal.out(isNeeded ? [...showPlan(plan), ...showMissing(plan)].join('\n') : NOT_NEEDED)
       if (dryRun || !isNeeded)
         return json ? terminal.out(JSON.stringify({ ...plan, changed: false })) : undefined
       if (!yes) {
@@ -68,7 +69,11 @@ function changesAnything({ founded, groups, missingHomes }: Recovery): boolean {
 }
 
 function lossesOf({ founded, groups, missingHomes }: Recovery): string {
-  return JSON.stringify([founded, missingHomes, groups.map(({ group, revision }) => [group, revision])])
+  return JSON.stringify([
+    founded,
+    missingHomes,
+    groups.map(({ group, revision }) => [group, revision])
+  ])
 }
 
 function showMissing({ missingHomes }: Recovery): string[] {
@@ -92,7 +97,9 @@ function showPlan({ founded, groups }: Recovery): string[] {
       ['group', 'would continue', 'members'],
       ...groups.map(({ group, survivor, revision, members }) => [
         String(group),
-        survivor === undefined ? 'empty' : `from revision ${grouped(revision)} at ${shortId(survivor)}`,
+        survivor === undefined
+          ? 'empty'
+          : `from revision ${grouped(revision)} at ${shortId(survivor)}`,
         showMembers(members)
       ])
     ]),

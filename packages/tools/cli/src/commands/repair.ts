@@ -36,7 +36,10 @@ export function addRepair(program: Command, terminal: Terminal): void {
     .argument('[key]', 'key of the object', keyArgument)
     .option('--all', 'compare every object on this node with its other replicas')
     .option('--wait', 'with --all: show progress until no object in the network is missing a copy')
-    .option('--drop-set-aside', 'delete the objects that this node has set aside after a long absence')
+    .option(
+      '--drop-set-aside',
+      'delete the objects that this node has set aside after a long absence'
+    )
     .withNode()
     .examples('halley repair greeting', 'halley repair --all --wait')
     .action(async (key: string | undefined, options: RepairCommand) => {
@@ -77,8 +80,13 @@ function describeAll({ exchanges }: Readonly<Record<string, unknown>>): string {
   return `${plural(Number(exchanges), 'exchange is', 'exchanges are')} due now; halley status shows the progress`
 }
 
-function describeKey(key: string, { homes, repaired, failed }: Readonly<Record<string, unknown>>): string {
-  const failures = Number(failed) > 0 ? `; ${String(failed)} did not answer, or did not store the copy` : ''
-  const lacked = Number(repaired) === 0 ? 'none lacked anything' : `${String(repaired)} lacked something`
+function describeKey(
+  key: string,
+  { homes, repaired, failed }: Readonly<Record<string, unknown>>
+): string {
+  const failures =
+    Number(failed) > 0 ? `; ${String(failed)} did not answer, or did not store the copy` : ''
+  const lacked =
+    Number(repaired) === 0 ? 'none lacked anything' : `${String(repaired)} lacked something`
   return `${key}: of ${String(homes)} homes ${lacked}${failures}`
 }

@@ -11,7 +11,11 @@ export interface InspectedVersion {
 }
 
 /** No lines if there is only one version. */
-export function showResolving(key: string, versions: readonly InspectedVersion[], context = ''): string[] {
+export function showResolving(
+  key: string,
+  versions: readonly InspectedVersion[],
+  context = ''
+): string[] {
   const live = versions.filter(({ kind }) => kind === 'value')
   const active = live.filter(({ codeHash }) => codeHash !== undefined)
   if (live.length < 2) return []

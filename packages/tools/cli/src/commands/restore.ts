@@ -56,7 +56,11 @@ export function addRestore(program: Command, terminal: Terminal): void {
       '<folder>',
       'folder written by halley backup, data folder of a stopped node, scheduled backup file, or export file'
     )
-    .argument('[keys...]', 'keys of the objects to restore; by default, all are restored', keysArgument)
+    .argument(
+      '[keys...]',
+      'keys of the objects to restore; by default, all are restored',
+      keysArgument
+    )
     .option(
       '--class <name>',
       'restore only this class and its code, and delete the instances created since the backup; repeatable',
@@ -79,10 +83,18 @@ export function addRestore(program: Command, terminal: Terminal): void {
         return restore(command, read, { ...options, keys }, terminal)
       }
       if (keys.length > 0) command.error('error: name either keys or --class')
-      command.refuseFlags(['keepCode', 'ifAbsent', 'after', 'ordered'], 'cannot be used with --class')
+      command.refuseFlags(
+        ['keepCode', 'ifAbsent', 'after', 'ordered'],
+        'cannot be used with --class'
+      )
       const lines = () => read({ keys })
       const title = `This restores from ${backup}`
-      await bringBack(command, { action: 'restore', title, lines, classes: options.class }, options, terminal)
+      await bringBack(
+        command,
+        { action: 'restore', title, lines, classes: options.class },
+        options,
+        terminal
+      )
     })
   withSaveOptions(withQuestion(withStoreOptions(command), 'with --class: ')).examples(
     'halley restore monday',
@@ -129,9 +141,14 @@ async function restore(
   await bringBackCode(earlier, contents, options, retries)
   for (const [at, view] of options.json ? [] : earlier.entries())
     terminal.out(`${view.name} has got an onUpgrade since, so ${showCode(view, upgrading[at])}`)
-  const resumption = { hasTimers: contents.hasTimers, beforeRepeat: options.ifAbsent ? undefined : save }
+  const resumption = {
+    hasTimers: contents.hasTimers,
+    beforeRepeat: options.ifAbsent ? undefined : save
+  }
   const restored = renumbered(noticingMistakes(read(selection), retries, warn), await classes())
-  await notingCancelled(saved, options, terminal, () => storeObjects(restored, options, terminal, resumption))
+  await notingCancelled(saved, options, terminal, () =>
+    storeObjects(restored, options, terminal, resumption)
+  )
   await review.finish()
 }
 
@@ -180,7 +197,8 @@ async function* readObjects(
     yield { source }
     if (keys.length === 0) yield* flaws.map((flaw) => ({ flaw }))
   }
-  for await (const object of selected()) yield { key: object.key, object: parseLazily(exportLine(object)) }
+  for await (const object of selected())
+    yield { key: object.key, object: parseLazily(exportLine(object)) }
   checkUnchanged()
   for await (const { sends = [], flaw } of readSends(folders, cut)) {
     for (const send of sends) if (keys.length === 0 || keys.includes(send.from)) yield { send }

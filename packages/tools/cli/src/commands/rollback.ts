@@ -28,12 +28,17 @@ export function addRollback(program: Command, terminal: Terminal): void {
     .examples('halley rollback', 'halley rollback --list')
     .action(async (options: NodeOptions & { readonly list?: boolean }) => {
       const releases = await releasesAt(options)
-      if (options.list) return terminal.out(options.json ? JSON.stringify({ releases }) : show(releases))
+      if (options.list)
+        return terminal.out(options.json ? JSON.stringify({ releases }) : show(releases))
       const body = await postJson(options, `${RELEASES_PATH}/rollback`)
       const { release, classes } = body as { release: Release; classes: ClassView[] }
-      const areBack = await Promise.all(classes.map((view) => checkRollback(view, options, terminal)))
+      const areBack = await Promise.all(
+        classes.map((view) => checkRollback(view, options, terminal))
+      )
       if (options.json) return terminal.out(JSON.stringify(body))
-      terminal.out(`release ${release.number} of ${new Date(release.at).toISOString()} is current again`)
+      terminal.out(
+        `release ${release.number} of ${new Date(release.at).toISOString()} is current again`
+      )
       const undone = currentOf(releases)
       for (const [at, view] of classes.entries()) {
         const hadShare = undone?.classes.some(({ name, share }) => name === view.name && share)
@@ -52,10 +57,14 @@ export function addRollback(program: Command, terminal: Terminal): void {
       }
       if (release.page?.hash !== undone?.page?.hash)
         terminal.out(
-          release.page ? `  the earlier page is served: ${showPage(release.page)}` : '  it has no page'
+          release.page
+            ? `  the earlier page is served: ${showPage(release.page)}`
+            : '  it has no page'
         )
       else if (classes.length === 0)
-        terminal.out('  no code has changed; a class that was new stays until "halley class remove"')
+        terminal.out(
+          '  no code has changed; a class that was new stays until "halley class remove"'
+        )
     })
 }
 
@@ -72,7 +81,8 @@ export async function checkRollback(
   const warnings = isWorkflow
     ? [`runs of ${name} that have begun keep their code; "halley run list ${name}" lists them`]
     : await misfits([view], AFTER_ROLLBACK, options, new Retries(options, terminal))
-  for (const warning of warnings) printWarning(terminal, options, warning, isWorkflow ? 'note' : 'warning')
+  for (const warning of warnings)
+    printWarning(terminal, options, warning, isWorkflow ? 'note' : 'warning')
   return warnings.length === 0
 }
 

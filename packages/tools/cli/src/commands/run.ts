@@ -47,7 +47,9 @@ import { changesAt } from './watch.ts'
 export function addRun(program: Command, terminal: Terminal): void {
   const parent = program
     .command('run')
-    .description('Start, follow and manage workflow runs. To deploy a workflow, use "halley deploy FILE".')
+    .description(
+      'Start, follow and manage workflow runs. To deploy a workflow, use "halley deploy FILE".'
+    )
   for (const add of [
     addStart,
     addFollow,
@@ -76,7 +78,11 @@ function runCommand(parent: Command, name: string, description: string): Command
 }
 
 /** Posts with one id for all retries, so that the request takes effect once. */
-async function post<Body = Reply['body']>(options: NodeOptions, path: string, body: unknown): Promise<Body> {
+async function post<Body = Reply['body']>(
+  options: NodeOptions,
+  path: string,
+  body: unknown
+): Promise<Body> {
   return (await askUntilAnswered(options, { method: 'POST', path, body })).body as Body
 }
 
@@ -89,10 +95,15 @@ interface RunCommand extends NodeOptions {
   readonly journal?: string
 }
 
-const JSON_OR_TEXT = 'parsed as JSON if possible, and otherwise a string; write \'"12"\' for the string 12'
+const JSON_OR_TEXT =
+  'parsed as JSON if possible, and otherwise a string; write \'"12"\' for the string 12'
 
 function addStart(parent: Command, terminal: Terminal): void {
-  const command = runCommand(parent, 'start', 'Start a run, unless a run with this id already exists.')
+  const command = runCommand(
+    parent,
+    'start',
+    'Start a run, unless a run with this id already exists.'
+  )
     .argument('[arguments...]', `arguments, each ${JSON_OR_TEXT}`)
     .option('--follow', 'follow the run until it ends, and print its result')
     .withSignIn()
@@ -118,10 +129,17 @@ function addFollow(parent: Command, terminal: Terminal): void {
     .withSignIn()
     .withNodes(DEFAULT_NODE)
     .examples('halley run follow fulfil order-7')
-    .action((name: string, id: string, options: NodesOptions) => follow(name, id, options, terminal))
+    .action((name: string, id: string, options: NodesOptions) =>
+      follow(name, id, options, terminal)
+    )
 }
 
-async function follow(name: string, id: string, options: NodesOptions, terminal: Terminal): Promise<void> {
+async function follow(
+  name: string,
+  id: string,
+  options: NodesOptions,
+  terminal: Terminal
+): Promise<void> {
   const node = nodesOf(options.node)
   let shown: string | undefined
   const anyNode = { failover: failoverOf(node), ...options, node: node[0] as string }
@@ -131,7 +149,8 @@ async function follow(name: string, id: string, options: NodesOptions, terminal:
     if (error !== undefined && 'method' in error && error.code !== 'RUN_UNKNOWN')
       throw new CliError(error.code, error.message, { method: 'status' })
     const status = value as RunStatus | undefined
-    const text = status === undefined ? printableLine(`no answer: ${error?.message}`) : showStatus(status)
+    const text =
+      status === undefined ? printableLine(`no answer: ${error?.message}`) : showStatus(status)
     if (options.json && status !== undefined) terminal.out(JSON.stringify(status))
     if (!options.json && text !== shown) terminal.err(`${new Date(wallMs()).toISOString()} ${text}`)
     shown = text
@@ -159,11 +178,13 @@ function addSignal(parent: Command, terminal: Terminal): void {
     .withSignIn()
     .withNode()
     .examples('halley run signal fulfil order-7 rating 5')
-    .action(async (name: string, id: string, signal: string, typed = 'null', options: NodeOptions) => {
-      const body = toJson(methodArguments(command, [typed])[0] ?? null)
-      await post(options, runPath(name, id, 'signals', signal), body)
-      terminal.out(options.json ? '{}' : printableLine(`${name}/${id} has the signal ${signal}`))
-    })
+    .action(
+      async (name: string, id: string, signal: string, typed = 'null', options: NodeOptions) => {
+        const body = toJson(methodArguments(command, [typed])[0] ?? null)
+        await post(options, runPath(name, id, 'signals', signal), body)
+        terminal.out(options.json ? '{}' : printableLine(`${name}/${id} has the signal ${signal}`))
+      }
+    )
 }
 
 function addCancel(parent: Command, terminal: Terminal): void {
@@ -177,10 +198,19 @@ function addCancel(parent: Command, terminal: Terminal): void {
     .withSignIn()
     .withNode()
     .examples("halley run cancel fulfil order-7 --reason 'a duplicate'")
-    .action(async (name: string, id: string, options: NodeOptions & { reason?: string; force?: boolean }) => {
-      await post(options, runPath(name, id, 'cancel'), { reason: options.reason, force: options.force })
-      terminal.out(options.json ? '{}' : printableLine(`${name}/${id} is cancelled`))
-    })
+    .action(
+      async (
+        name: string,
+        id: string,
+        options: NodeOptions & { reason?: string; force?: boolean }
+      ) => {
+        await post(options, runPath(name, id, 'cancel'), {
+          reason: options.reason,
+          force: options.force
+        })
+        terminal.out(options.json ? '{}' : printableLine(`${name}/${id} is cancelled`))
+      }
+    )
 }
 
 /** A run in another state may have a `cleanupError` too, but no resume repairs that. */
@@ -196,13 +226,18 @@ function addResume(parent: Command, terminal: Terminal): void {
     .argument('[id]', 'name of the run', keyArgument)
     .option('--all', 'resume all failed runs of the workflow')
     .option('--cleanups', 'with --all: resume the runs whose cleanup failed instead')
-    .option('--retry', 'first retry the step whose outcome made the run fail, such as an HTTP request')
+    .option(
+      '--retry',
+      'first retry the step whose outcome made the run fail, such as an HTTP request'
+    )
     .withNode()
     .examples('halley run resume fulfil order-7', 'halley run resume fulfil --all')
     .action(async (name: string, id: string | undefined, options: RunCommand) => {
       if ((id === undefined) === !options.all) command.error('error: name either a run or --all')
       const resume = async (one: string): Promise<void> => {
-        const status = await post<RunStatus>(options, runPath(name, one, 'resume'), { retry: options.retry })
+        const status = await post<RunStatus>(options, runPath(name, one, 'resume'), {
+          retry: options.retry
+        })
         if (status.state === 'failed' || status.cleanupError) throwIfFailed(status)
         const text = `${printableLine(`${name}/${one}`)} has version ${status.version}, and is ${showStatus(status)}`
         terminal.out(options.json ? JSON.stringify({ id: one, ...status }) : text)
@@ -231,7 +266,8 @@ function addResume(parent: Command, terminal: Terminal): void {
           })
         }
       const none = `no ${options.cleanups ? 'cleanup' : 'run'} of ${name}`
-      if (tried === 0 && !options.json) terminal.out(`${none} ${listed ? 'can be resumed' : 'has failed'}`)
+      if (tried === 0 && !options.json)
+        terminal.out(`${none} ${listed ? 'can be resumed' : 'has failed'}`)
       const message = `${grouped(failed)} of ${grouped(tried)} runs did not continue`
       if (failed > 0) throw new CliError('COMMANDS_FAILED', message, { failed, method: 'resume' })
     })
@@ -246,12 +282,17 @@ function addList(parent: Command, terminal: Terminal): void {
       'List the latest runs of a workflow. If you name no workflow, the command counts the runs of each. With --json, the output has one line per item.'
     )
     .argument('[workflow]', 'name of the workflow', classArgument)
-    .addOption(new Option('--state <state>', 'list only the runs in this state').choices(RUN_FILTERS))
+    .addOption(
+      new Option('--state <state>', 'list only the runs in this state').choices(RUN_FILTERS)
+    )
     .integer('--limit <count>', 'maximum number of runs to list', [1, 1e9], LISTED)
     .withNode()
     .examples('halley run list', 'halley run list fulfil --state failed --limit 100')
     .action(
-      async (name: string | undefined, options: NodeOptions & { state?: RunFilter; limit?: number }) => {
+      async (
+        name: string | undefined,
+        options: NodeOptions & { state?: RunFilter; limit?: number }
+      ) => {
         const { state, limit = LISTED, json } = options
         if (name === undefined && (state ?? options.limit) !== undefined)
           command.error("error: missing required argument 'workflow'")
@@ -259,7 +300,9 @@ function addList(parent: Command, terminal: Terminal): void {
         const counts = json ? undefined : (await countRuns(options, name))[0]
         if (counts !== undefined) terminal.out(`${name}: ${showCounts(counts)}`)
         const retries = new Retries(options, terminal)
-        const pages = state ? runPages(name, state, limit, retries) : [await latestOf(name, limit, retries)]
+        const pages = state
+          ? runPages(name, state, limit, retries)
+          : [await latestOf(name, limit, retries)]
         for await (const runs of pages) {
           if (runs.length > 0)
             terminal.out(json ? runs.map((run) => JSON.stringify(run)).join('\n') : showRuns(runs))
@@ -274,11 +317,13 @@ async function listWorkflows(options: NodeOptions, terminal: Terminal): Promise<
   const rows = workflows.map(({ name, runs, failedCleanups }) => [
     name,
     ...RUN_STATES.map(
-      (state) => grouped(runs[state]) + (state === 'cancelled' ? showFailedCleanups(failedCleanups) : '')
+      (state) =>
+        grouped(runs[state]) + (state === 'cancelled' ? showFailedCleanups(failedCleanups) : '')
     )
   ])
   if (options.json) for (const one of workflows) terminal.out(JSON.stringify(one))
-  else if (rows.length === 0) terminal.out('there are no workflows; "halley deploy FILE" deploys one')
+  else if (rows.length === 0)
+    terminal.out('there are no workflows; "halley deploy FILE" deploys one')
   else terminal.out(columns([['workflow', ...RUN_STATES], ...rows]))
 }
 

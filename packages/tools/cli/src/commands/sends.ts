@@ -53,7 +53,8 @@ function addList(parent: Command, terminal: Terminal): Command {
     .examples('halley failed list --to payments', 'halley failed list order/7')
     .action(async (key: string | undefined, { id, to, json, ...target }: FailedCommand) => {
       const sends: FailedSend[] = []
-      const read = (next?: string) => getJson<FailedPage>(target, withQuery(PATH, { key, id, to, next }))
+      const read = (next?: string) =>
+        getJson<FailedPage>(target, withQuery(PATH, { key, id, to, next }))
       for await (const page of pagesOf(read)) sends.push(...page.sends)
       sends.sort((a, b) => a.failedAt - b.failedAt)
       terminal.out(json ? JSON.stringify({ sends }) : show(sends))
@@ -64,9 +65,13 @@ function show(sends: readonly FailedSend[]): string {
   if (sends.length === 0) return 'no failed sends are kept'
   const rows = sends.map(({ failedAt, id, from, kind, method, to, isAnswered, error }) => {
     const what = `${isAnswered ? 'onAnswer of the ' : ''}${kind} ${method} to ${to}`
-    return [new Date(failedAt).toISOString(), id, from, what, `${error.code}: ${error.message}`].map(
-      printableLine
-    )
+    return [
+      new Date(failedAt).toISOString(),
+      id,
+      from,
+      what,
+      `${error.code}: ${error.message}`
+    ].map(printableLine)
   })
   const contents = sends.flatMap(({ args, options }) =>
     options === undefined ? [] : printableLine(JSON.stringify({ args, options }))
@@ -108,7 +113,9 @@ function addDiscard(parent: Command, terminal: Terminal): Command {
     .examples('halley failed discard order/7')
     .action(async (key: string | undefined, options: FailedCommand) => {
       const body = await change<{ discarded: number }>(command, key)
-      terminal.out(options.json ? JSON.stringify(body) : `discarded ${plural(body.discarded, 'send')}`)
+      terminal.out(
+        options.json ? JSON.stringify(body) : `discarded ${plural(body.discarded, 'send')}`
+      )
     })
   return command
 }
@@ -117,7 +124,8 @@ function addDiscard(parent: Command, terminal: Terminal): Command {
 function change<Body>(command: Command, key: string | undefined, more = {}): Promise<Body> {
   const options = command.opts<FailedCommand>()
   const { id, to, all } = options
-  if ((key ?? id ?? to ?? all) === undefined) command.error('error: name a key, or give --to, --id or --all')
+  if ((key ?? id ?? to ?? all) === undefined)
+    command.error('error: name a key, or give --to, --id or --all')
   return postJson(options, `${PATH}/${command.name()}`, { key, id, to, all, ...more })
 }
 
@@ -130,11 +138,15 @@ export function addCancel(program: Command, terminal: Terminal): void {
     .option('--force', 'also cancel unanswered messages, which may already have taken effect')
     .withNode()
     .examples('halley cancel order/7', 'halley cancel account/ann --force')
-    .action(async (key: string, id: string | undefined, options: NodeOptions & { force?: boolean }) => {
-      const { force = false, json } = options
-      const path = objectPath(key, '/cancel', true)
-      const body = await postJson<{ cancelled: number }>(options, path, { id, force })
-      const note = force ? '' : '; messages without an answer need --force'
-      terminal.out(json ? JSON.stringify(body) : `cancelled ${plural(body.cancelled, 'send')}${note}`)
-    })
+    .action(
+      async (key: string, id: string | undefined, options: NodeOptions & { force?: boolean }) => {
+        const { force = false, json } = options
+        const path = objectPath(key, '/cancel', true)
+        const body = await postJson<{ cancelled: number }>(options, path, { id, force })
+        const note = force ? '' : '; messages without an answer need --force'
+        terminal.out(
+          json ? JSON.stringify(body) : `cancelled ${plural(body.cancelled, 'send')}${note}`
+        )
+      }
+    )
 }

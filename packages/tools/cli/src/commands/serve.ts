@@ -1,7 +1,13 @@
 // halley serve NAME: runs one of the applications of packages/applications/servers on a node that has all options of `halley start`.
 import { lookup } from 'node:dns/promises'
 import { parseArgs } from 'node:util'
-import { CliError, type Command, type HostPort, hostPortArgument, type Terminal } from '@halley/cli-kit'
+import {
+  CliError,
+  type Command,
+  type HostPort,
+  hostPortArgument,
+  type Terminal
+} from '@halley/cli-kit'
 import { Argument } from 'commander'
 import { type StartCommand, start, tlsOf, withStartFlags } from './start.ts'
 
@@ -70,7 +76,8 @@ async function serve(
   const application = await loadApplication(name)
   const { address, users } = options
   const tls = tlsOf(options)
-  if (application.lacks === 'users' && users !== undefined) command.error(`error: ${name} has no users`)
+  if (application.lacks === 'users' && users !== undefined)
+    command.error(`error: ${name} has no users`)
   let given: ReturnType<typeof parseArgs>['values']
   try {
     given = parseArgs({ args: command.args.slice(1), options: application.options ?? {} }).values
@@ -86,7 +93,12 @@ async function serve(
   }
   const { address: host, family } = await lookup(address.host).catch(failed)
   const serving = { host, port: address.port, given, proxies: options.httpProxy, users, tls }
-  const server = { flag: '--address', host, protection: '--users', isProtected: users !== undefined } as const
+  const server = {
+    flag: '--address',
+    host,
+    protection: '--users',
+    isProtected: users !== undefined
+  } as const
   await start(command, options, terminal, {
     name,
     ...(application.lacks !== 'users' && { server }),

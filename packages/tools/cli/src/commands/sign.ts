@@ -51,7 +51,10 @@ export function addSign(program: Command, terminal: Terminal): void {
       'Sign an object’s code, or a text. Signed code may call other objects on nodes that trust the key. An object can check a signed text with comet.verify.'
     )
     .argument('[file]', 'JavaScript or TypeScript module whose default export is the object')
-    .option('--text <text>', 'sign this text instead of a file; an object checks it with comet.verify')
+    .option(
+      '--text <text>',
+      'sign this text instead of a file; an object checks it with comet.verify'
+    )
     .requiredOption('--key <file>', 'file with the private key, created by halley keygen')
     .withJson()
     .examples(
@@ -65,12 +68,16 @@ export function addSign(program: Command, terminal: Terminal): void {
         command.error('error: give either a file with code or --text')
       const privateKey = await readText(key)
       const signature =
-        text === undefined ? signCode(await readCode(file as string), privateKey) : signText(text, privateKey)
+        text === undefined
+          ? signCode(await readCode(file as string), privateKey)
+          : signText(text, privateKey)
       terminal.out(json ? JSON.stringify({ file, signature }) : signature)
     })
 }
 
 async function writeNew(file: string, text: string): Promise<void> {
   const flag = (await isStream(file)) ? 'a' : 'wx'
-  await writeFile(file, text, { mode: 0o600, flag }).catch((error) => Promise.reject(unwritable(file, error)))
+  await writeFile(file, text, { mode: 0o600, flag }).catch((error) =>
+    Promise.reject(unwritable(file, error))
+  )
 }

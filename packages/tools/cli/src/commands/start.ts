@@ -86,7 +86,8 @@ const HTTP: HostPort = { host: '127.0.0.1', port: 7070 }
 const FLAG_GROUPS = {
   Node: 'config data workers log json drain',
   Network: 'listen announce bootstrap cluster mdns upnp relay visitor leave-on-stop',
-  Replication: 'n r w groups placement weight zone strict rejoin repair-percent stand-in-after outage-wait',
+  Replication:
+    'n r w groups placement weight zone strict rejoin repair-percent stand-in-after outage-wait',
   HTTP: 'http tls allow-origin page-options webhooks',
   Security: 'secret tokens insecure jwt operator-key revoke allow-query allow-export',
   'Storage and backups': 'storage backup check-every compact moved refill',
@@ -251,7 +252,11 @@ export async function start(
   if (fault !== undefined) command.error(`error: ${fault}`)
   const { http, secretFile, json = false } = options
   const configured = fileSettings(command).data as string | undefined
-  const { data, warning } = chooseDataFolder({ ...options, configured, flags: DATA_FLAGS.get(command) ?? [] })
+  const { data, warning } = chooseDataFolder({
+    ...options,
+    configured,
+    flags: DATA_FLAGS.get(command) ?? []
+  })
   // This comes first, so that a Ctrl-C during the start stops the node as soon as it has started.
   const stop = stopRequest(options.lifeline ? process.stdin : undefined)
   try {
@@ -330,7 +335,9 @@ function mistakesOf(command: Command, { config }: StartCommand, webhooks: unknow
   const named = JSON.stringify(webhooks)
   const env = Object.entries(process.env).filter(([name]) => !named.includes(`"env":"${name}"`))
   return [
-    ...(config === '' ? ['--config or HALLEY_CONFIG is empty; name the file, or leave it out'] : []),
+    ...(config === ''
+      ? ['--config or HALLEY_CONFIG is empty; name the file, or leave it out']
+      : []),
     ...swallowedFlags(command),
     ...variableFaults(command, Object.fromEntries(env))
   ]
@@ -361,7 +368,9 @@ function faultOf(options: StartCommand): string | undefined {
   ].find((fault) => typeof fault === 'string')
 }
 
-export function originFault(options: Pick<StartCommand, 'allowOrigin' | 'tokens'>): string | undefined {
+export function originFault(
+  options: Pick<StartCommand, 'allowOrigin' | 'tokens'>
+): string | undefined {
   return options.allowOrigin?.includes('*') && options.tokens === undefined
     ? "--allow-origin '*' needs --tokens, or every web page could use the node"
     : undefined

@@ -39,7 +39,8 @@ export function addStatus(program: Command, terminal: Terminal): void {
 }
 
 function show(status: Status, { node: url }: NodeOptions): string {
-  const { id, addresses, placement, role, cluster, reach, quorum, programs, peers, coordinates } = status
+  const { id, addresses, placement, role, cluster, reach, quorum, programs, peers, coordinates } =
+    status
   const { warnings, records, groups, outbox, uptimeMs, load, budgets, counters, http } = status
   return aligned([
     ['node', id],
@@ -52,7 +53,10 @@ function show(status: Status, { node: url }: NodeOptions): string {
     ['up for', showDuration(uptimeMs)],
     ...showPrograms(programs),
     ...(cluster === undefined ? [] : showCluster(cluster)),
-    ['placement', `${placement}, N=${quorum.n} R=${quorum.r} W=${quorum.w} for objects without their own`],
+    [
+      'placement',
+      `${placement}, N=${quorum.n} R=${quorum.r} W=${quorum.w} for objects without their own`
+    ],
     ['role', role && ROLES[role]],
     ['peers', `${peers} connected`],
     ['coordinates', showCoordinates(coordinates)],
@@ -72,7 +76,8 @@ function show(status: Status, { node: url }: NodeOptions): string {
 }
 
 /** The warning about a gateway without tokens that other machines reach. */
-const NO_TOKENS_WARNING = 'everybody who reaches this address may use it: start the node with --tokens'
+const NO_TOKENS_WARNING =
+  'everybody who reaches this address may use it: start the node with --tokens'
 
 function refusedClients({ refused, allowed }: NonNullable<Status['http']>): string {
   return `refused ${plural(refused, 'client')}, because ${grouped(allowed)} were connected (--http-connections)`
@@ -86,7 +91,9 @@ function showPrograms({ version, forms, others }: ProgramsView): Row[] {
   if (others.every((other) => other.version === version && other.forms === forms))
     return [['version', version]]
   const programOf = (of: ProgramsView['others'][number]): string =>
-    of.version === undefined ? 'unknown, because never connected' : `${of.version} (forms ${of.forms})`
+    of.version === undefined
+      ? 'unknown, because never connected'
+      : `${of.version} (forms ${of.forms})`
   return [
     ['version', `${version} (forms ${forms}); not all nodes run the same:`],
     ...others.map((other) => ['', `${grouped(other.nodes)} × ${programOf(other)}`] as const)
@@ -109,10 +116,14 @@ function showCluster({ id, name, secret, withoutSecret = 0, misfit }: Cluster): 
 function showReach(reach: Reach, addresses: readonly string[]): Row[] {
   const { reachable, byIpVersion = {}, at, relays, relaying, upnp } = reach
   const closed = Object.entries(byIpVersion).find(([, verdict]) => verdict === 'no')?.[0]
-  const port = /\/tcp\/(\d+)/.exec(addresses.find((address) => !address.includes('/p2p-circuit')) ?? '')?.[1]
+  const port = /\/tcp\/(\d+)/.exec(
+    addresses.find((address) => !address.includes('/p2p-circuit')) ?? ''
+  )?.[1]
   const advice = `To be dialled directly, forward TCP port ${port ?? 'of --listen'} of the router or firewall to this machine${upnp === undefined ? ', or start the node with --upnp' : ''}`
   const through =
-    relays.length > 0 ? `through ${plural(relays.length, 'relay')}` : 'by nobody, because no relay was found'
+    relays.length > 0
+      ? `through ${plural(relays.length, 'relay')}`
+      : 'by nobody, because no relay was found'
   const answer = {
     yes: `yes, others can dial this node${at === undefined ? '' : ` at ${at}`}`,
     no: `only ${through}. ${advice}`,
@@ -124,16 +135,26 @@ function showReach(reach: Reach, addresses: readonly string[]): Row[] {
     ['reachable', answer],
     ['', reachable === 'yes' && closed !== undefined ? `but not with ${closed}` : undefined],
     ['', upnp && `UPnP: ${upnp}`],
-    ['relays', clients + relayedBytes + refused === 0 ? undefined : `${work}, ${grouped(refused)} refused`]
+    [
+      'relays',
+      clients + relayedBytes + refused === 0 ? undefined : `${work}, ${grouped(refused)} refused`
+    ]
   ]
 }
 
 function showBudgets(budgets: Status['budgets']): Row[] {
-  const { objectsOverBudget, ownersOverBudget, shareUsed, storedBytes, storageUsed, ownersFull } = budgets
+  const { objectsOverBudget, ownersOverBudget, shareUsed, storedBytes, storageUsed, ownersFull } =
+    budgets
   return [
     ['budgets', `${percent(shareUsed)} of the CPU share for handlers is used up at present`],
-    ['', `over budget: ${plural(objectsOverBudget, 'object')}, ${plural(ownersOverBudget, 'owner')}`],
-    ['', `${grouped(storedBytes)} bytes are stored, ${percent(storageUsed)} of the allowed storage`],
+    [
+      '',
+      `over budget: ${plural(objectsOverBudget, 'object')}, ${plural(ownersOverBudget, 'owner')}`
+    ],
+    [
+      '',
+      `${grouped(storedBytes)} bytes are stored, ${percent(storageUsed)} of the allowed storage`
+    ],
     ['', `without storage left: ${plural(ownersFull, 'owner')}`]
   ]
 }

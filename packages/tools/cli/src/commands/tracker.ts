@@ -68,7 +68,9 @@ async function trackerAmong(first: Target, others: readonly Target[]): Promise<T
 function addStatus(parent: Command, terminal: Terminal): Command {
   return parent
     .command('status')
-    .description('Show the trackers’ settings and the number of swarms, seeds and leechers in the network.')
+    .description(
+      'Show the trackers’ settings and the number of swarms, seeds and leechers in the network.'
+    )
     .examples('halley tracker status')
     .action(async (options: NodeOptions) => {
       const overview = await overviewOf(options)
@@ -92,7 +94,9 @@ function addStatus(parent: Command, terminal: Terminal): Command {
 function addSet(parent: Command, terminal: Terminal): Command {
   const command: Command = parent
     .command('set')
-    .description('Change the settings of all trackers. Settings that you omit keep their current values.')
+    .description(
+      'Change the settings of all trackers. Settings that you omit keep their current values.'
+    )
     .option(
       '--interval <duration>',
       'tell clients to announce at this interval, which is 30m in a new network',
@@ -111,9 +115,19 @@ function addSet(parent: Command, terminal: Terminal): Command {
       'list all swarms in response to a scrape that names no info-hash',
       switchArgument
     )
-    .examples('halley tracker set --interval 15m', 'halley tracker set --private on --allowed-only on')
+    .examples(
+      'halley tracker set --interval 15m',
+      'halley tracker set --private on --allowed-only on'
+    )
     .action(async (options: NodeOptions & Partial<Record<keyof Settings, unknown>>) => {
-      const { interval, varyInterval, private: isPrivate, allowedOnly, joinDht, fullScrape } = options
+      const {
+        interval,
+        varyInterval,
+        private: isPrivate,
+        allowedOnly,
+        joinDht,
+        fullScrape
+      } = options
       const body = { interval, varyInterval, private: isPrivate, allowedOnly, joinDht, fullScrape }
       if (Object.values(body).every((value) => value === undefined))
         command.error('name a setting, such as --interval 15m')
@@ -136,12 +150,16 @@ function addDeploy(parent: Command, terminal: Terminal): Command {
     )
     .examples('halley tracker deploy own-network.aso.ts', 'halley tracker deploy --remove')
     .action(async (file: string | undefined, options: NodeOptions & { remove?: boolean }) => {
-      if ((file === undefined) !== Boolean(options.remove)) command.error('give either a file or --remove')
+      if ((file === undefined) !== Boolean(options.remove))
+        command.error('give either a file or --remove')
       const change =
         file === undefined
           ? ({ method: 'DELETE' } as const)
           : ({ method: 'PUT', body: { code: await readCode(file) } } as const)
-      const { object } = await request<Pick<Overview, 'object'>>(options, { ...change, path: '/object' })
+      const { object } = await request<Pick<Overview, 'object'>>(options, {
+        ...change,
+        path: '/object'
+      })
       const noted = await warnAbout(file, change.body?.code, options, terminal)
       if (options.json) return terminal.out(JSON.stringify({ object, ...noted }))
       terminal.out(
@@ -193,7 +211,8 @@ function addChange(parent: Command, terminal: Terminal, list: keyof typeof CHANG
       if (replace && remove) command.error('--replace and --remove exclude each other')
       if (torrents.length === 0 && file === undefined) command.error('name torrents, or a --file')
       const { hashes, hybrids, skipped } = await readTorrents(command, torrents, file, skipInvalid)
-      if (skipped.lines > 0) terminal.err(`halley: skipped ${plural(skipped.lines, 'invalid line')}`)
+      if (skipped.lines > 0)
+        terminal.err(`halley: skipped ${plural(skipped.lines, 'invalid line')}`)
       for (const why of skipped.files) terminal.err(`halley: skipped a file: ${why}`)
       const text = hashes.toString('hex').replace(/.{40}/g, '$&\n')
       // A failed download or export must not pass for a takedown, lift every takedown, or end every swarm.
@@ -206,17 +225,26 @@ function addChange(parent: Command, terminal: Terminal, list: keyof typeof CHANG
       }
       const body = { [replace ? 'hashes' : remove ? 'remove' : 'add']: text }
       const method = replace ? 'PUT' : 'POST'
-      const answer = await request(options, { method, path: `/lists/${list}`, body, silenceMs: STORING_MS })
+      const answer = await request(options, {
+        method,
+        path: `/lists/${list}`,
+        body,
+        silenceMs: STORING_MS
+      })
       if (options.json) return terminal.out(JSON.stringify(answer))
       terminal.out(`the ${list} list has ${plural(answer.count as number, 'torrent')}`)
       if (hybrids > 0 && !remove)
-        terminal.out(`a hybrid torrent has two info-hashes, and counts twice; you gave ${grouped(hybrids)}`)
+        terminal.out(
+          `a hybrid torrent has two info-hashes, and counts twice; you gave ${grouped(hybrids)}`
+        )
       if (answer.denied !== undefined)
         terminal.out(
           `still refused: ${grouped(answer.denied as number)} of these, which the deny list has; "halley tracker deny --remove" lifts that`
         )
       if (list === 'allow' && !(await overviewOf(options)).settings.allowedOnly)
-        terminal.out('other torrents are still served; "halley tracker set --allowed-only on" ends that')
+        terminal.out(
+          'other torrents are still served; "halley tracker set --allowed-only on" ends that'
+        )
     })
   return command
 }
@@ -239,11 +267,23 @@ function addAddKey(parent: Command, terminal: Terminal): Command {
     .description(
       'Create a passkey for a user and print it. The user’s client then announces to /KEY/announce.'
     )
-    .argument('[key]', 'import or renew this passkey instead of generating a random one', trimPasted)
-    .option('--ttl <duration>', 'make the passkey expire after this time (default: never)', durationArgument)
+    .argument(
+      '[key]',
+      'import or renew this passkey instead of generating a random one',
+      trimPasted
+    )
+    .option(
+      '--ttl <duration>',
+      'make the passkey expire after this time (default: never)',
+      durationArgument
+    )
     .examples('halley tracker add-key --ttl 30d')
     .action(async (key: string | undefined, options: NodeOptions & { ttl?: string }) => {
-      const view = await request(options, { method: 'POST', path: '/keys', body: { key, ttl: options.ttl } })
+      const view = await request(options, {
+        method: 'POST',
+        path: '/keys',
+        body: { key, ttl: options.ttl }
+      })
       terminal.out(options.json ? JSON.stringify(view) : String(view.key))
     })
 }
@@ -274,7 +314,8 @@ function addKeys(parent: Command, terminal: Terminal): Command {
         for await (const page of itemsOf<KeyView>(options, '/keys', 'keys')) keys.push(...page)
       else keys.push(await request<KeyView>(options, { method: 'GET', path: keyPath(key) }))
       if (options.json) for (const view of keys) terminal.out(JSON.stringify(view))
-      else if (keys.length === 0) terminal.out('there are no keys; "halley tracker add-key" makes one')
+      else if (keys.length === 0)
+        terminal.out('there are no keys; "halley tracker add-key" makes one')
       else terminal.out(showKeys(keys))
     })
 }
@@ -295,7 +336,11 @@ function addFeed(parent: Command, terminal: Terminal): Command {
     .action(async (options: NodeOptions & { after?: number }) => {
       for (let { after } = options; ;) {
         const path = withQuery('/feed', { limit: PAGE, after })
-        const { entries, next } = await request<FeedPage>(options, { method: 'GET', path, isOneOfMany: true })
+        const { entries, next } = await request<FeedPage>(options, {
+          method: 'GET',
+          path,
+          isOneOfMany: true
+        })
         for (const entry of entries) printData(terminal, `${JSON.stringify(entry)}\n`)
         if (entries.length < PAGE || !(await outputDrained())) return
         after = next
@@ -317,7 +362,10 @@ function switchArgument(text: string): boolean {
 async function overviewOf(target: Target): Promise<Overview> {
   const { running, ...overview } = await request(target, { method: 'GET', path: '' })
   if (running) return overview as unknown as Overview
-  throw new CliError('TRACKER_ABSENT', 'this node is not a tracker; ask one that was started with --tracker')
+  throw new CliError(
+    'TRACKER_ABSENT',
+    'this node is not a tracker; ask one that was started with --tracker'
+  )
 }
 
 function settingRows(settings: Settings): [string, string][] {

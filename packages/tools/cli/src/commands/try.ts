@@ -26,7 +26,15 @@ import {
   toJson,
   type Value
 } from '@halley/model'
-import { failure, methodFailure, newInstance, savedCode, show, showValue, withSandbox } from '@halley/project'
+import {
+  failure,
+  methodFailure,
+  newInstance,
+  savedCode,
+  show,
+  showValue,
+  withSandbox
+} from '@halley/project'
 import type { PlainObject, Sandbox } from '@halley/sandbox'
 import {
   EVENTS,
@@ -57,7 +65,10 @@ export function addTry(program: Command, terminal: Terminal): void {
   const command = program
     .command('try')
     .description('Run a method or handler without starting a node, and show the result.')
-    .argument('<file>', 'JavaScript or TypeScript module whose default export is the class or the object')
+    .argument(
+      '<file>',
+      'JavaScript or TypeScript module whose default export is the class or the object'
+    )
     .argument(
       '[method]',
       'for a class: the method to call on a new instance; without one, the methods are listed'
@@ -110,7 +121,9 @@ export function addTry(program: Command, terminal: Terminal): void {
     )
     .option('--watch', 'run the handler again each time the file is saved, until interrupted')
     .withUser()
-    .withOrdered('run the code as an ordered object, and report anything that ordered objects do not support')
+    .withOrdered(
+      'run the code as an ordered object, and report anything that ordered objects do not support'
+    )
     .withFlags(LIMIT_OPTIONS)
     .withJson()
     .examples(
@@ -120,16 +133,25 @@ export function addTry(program: Command, terminal: Terminal): void {
       `halley try counter.aso.ts --event merge --siblings '[{"n": 1}, {"n": 2}]'`,
       'halley try counter.aso.ts --watch'
     )
-    .action(async (file: string, method: string | undefined, typed: string[], options: TryCommand) => {
-      if (options.event === 'merge' && options.siblings === undefined)
-        command.error('error: nothing to merge: give --siblings, such as \'[{"n": 1}, {"n": 2}]\'')
-      if (method !== undefined) command.refuseFlags(['event', 'payload'], 'cannot be used with a method')
-      else command.refuseFlags(['from'], 'needs a method')
-      const isBare =
-        (method ?? options.payload) === undefined && command.getOptionValueSource('event') === 'default'
-      const call = method === undefined ? {} : { call: [method, ...methodArguments(command, typed)] as const }
-      await tryFile(file, { ...options, ...call, isBare }, terminal)
-    })
+    .action(
+      async (file: string, method: string | undefined, typed: string[], options: TryCommand) => {
+        if (options.event === 'merge' && options.siblings === undefined)
+          command.error(
+            'error: nothing to merge: give --siblings, such as \'[{"n": 1}, {"n": 2}]\''
+          )
+        if (method !== undefined)
+          command.refuseFlags(['event', 'payload'], 'cannot be used with a method')
+        else command.refuseFlags(['from'], 'needs a method')
+        const isBare =
+          (method ?? options.payload) === undefined &&
+          command.getOptionValueSource('event') === 'default'
+        const call =
+          method === undefined
+            ? {}
+            : { call: [method, ...methodArguments(command, typed)] as const }
+        await tryFile(file, { ...options, ...call, isBare }, terminal)
+      }
+    )
 }
 
 function objectArgument(text: string): Value {
@@ -141,7 +163,9 @@ function objectArgument(text: string): Value {
 function siblingsArgument(text: string): readonly PlainObject[] {
   const { value } = jsonArgument(text)
   if (Array.isArray(value) && value.every(isState)) return value
-  throw new InvalidArgumentError('Siblings are a JSON array of states, such as [{"n": 1}, {"n": 2}].')
+  throw new InvalidArgumentError(
+    'Siblings are a JSON array of states, such as [{"n": 1}, {"n": 2}].'
+  )
 }
 
 function isState(value: Value): value is PlainObject {
@@ -168,12 +192,22 @@ async function tryFile(file: string, options: TryCommand, terminal: Terminal): P
 }
 
 /** The payload of a call, or the argument of onMessage. */
-function payloadOf([method, ...args]: readonly [string, ...Value[]], from: string | undefined): Value {
-  return from === undefined ? [method, ...args] : { from, class: from.replace(/\/.*/su, ''), method, args }
+function payloadOf(
+  [method, ...args]: readonly [string, ...Value[]],
+  from: string | undefined
+): Value {
+  return from === undefined
+    ? [method, ...args]
+    : { from, class: from.replace(/\/.*/su, ''), method, args }
 }
 
 /** @throws CliError with the sandbox's code, for an event that failed */
-async function report(sandbox: Sandbox, code: string, file: string, options: TryCommand): Promise<string> {
+async function report(
+  sandbox: Sandbox,
+  code: string,
+  file: string,
+  options: TryCommand
+): Promise<string> {
   const { call, from, isBare, payload: given, incoming, previous, ...rest } = options
   const payload = given ?? (call && { value: payloadOf(call, from) })
   const deployed = options.deployed === true || classNameOf(code) !== undefined
@@ -182,7 +216,12 @@ async function report(sandbox: Sandbox, code: string, file: string, options: Try
     incoming: incoming?.value,
     previous: previous?.value
   })
-  let trial: Trial = { ...rest, deployed, ...(from !== undefined && { event: 'message' }), ...values }
+  let trial: Trial = {
+    ...rest,
+    deployed,
+    ...(from !== undefined && { event: 'message' }),
+    ...values
+  }
   const limits = limitsByAuthor(readLimits(options))[deployed ? 'deployedLimits' : 'limits']
   if (classNameOf(code) !== undefined) {
     const { state, rows, ordered, methods } = await newInstance(sandbox, code, file, trial, limits)
@@ -195,13 +234,22 @@ async function report(sandbox: Sandbox, code: string, file: string, options: Try
     throw new CliError('METHOD_UNKNOWN', message, { file })
   }
   const { outcome, calls, rows } = await runEvent(sandbox, code, basename(file), trial, limits)
-  if (!outcome.ok) throw call === undefined ? failure(file, outcome) : methodFailure(file, outcome, call[0])
-  const warnings = [...(await warningsAbout(code, outcome, trial.ordered)), ...timerWarnings(outcome)]
+  if (!outcome.ok)
+    throw call === undefined ? failure(file, outcome) : methodFailure(file, outcome, call[0])
+  const warnings = [
+    ...(await warningsAbout(code, outcome, trial.ordered)),
+    ...timerWarnings(outcome)
+  ]
   const shares = sharesOf(outcome, code, limits, deployed)
   const { DEFAULT_LIMITS } = await import('@halley/sandbox/internal')
   const all = { ...DEFAULT_LIMITS, ...trialLimits(code, limits, deployed) }
   if (options.json)
-    return JSON.stringify({ ...trialJson(outcome, calls, all), rows: rows && toJson(rows), shares, warnings })
+    return JSON.stringify({
+      ...trialJson(outcome, calls, all),
+      rows: rows && toJson(rows),
+      shares,
+      warnings
+    })
   const result = { outcome, calls, rows, shares, warnings, wallClockMs: all.wallClockMs }
   return show(file, trial.event, result, call?.[0])
 }

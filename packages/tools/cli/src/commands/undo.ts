@@ -23,31 +23,37 @@ export function addUndo(program: Command, terminal: Terminal): void {
       'name of the saved state to restore, from --list (default: the latest that has not been undone)'
     )
     .option('--list', 'list the saved states of this cluster')
-    .action(async (id: string | undefined, options: BringBackOptions & { readonly list?: boolean }) => {
-      const saves = await savesOf(options, new Retries(options, terminal))
-      if (options.list)
-        return terminal.out(options.json ? JSON.stringify({ saves }) : show(saves, options.saves))
-      // Repeating the command goes back further, instead of undoing the undo.
-      const save = saves.find(({ id: name, about }) =>
-        id === undefined ? about.action !== 'undo' && !about.isUndone : name === id
-      )
-      if (save === undefined) {
-        const message = `${options.saves} has no save ${id ?? 'to undo'} for this cluster. Saves are at the machine of the command that made them, and --saves names their folder; "halley class rollback" takes back only code, and "halley restore --class" reads a backup`
-        throw new CliError('SAVE_ABSENT', message)
+    .action(
+      async (id: string | undefined, options: BringBackOptions & { readonly list?: boolean }) => {
+        const saves = await savesOf(options, new Retries(options, terminal))
+        if (options.list)
+          return terminal.out(options.json ? JSON.stringify({ saves }) : show(saves, options.saves))
+        // Repeating the command goes back further, instead of undoing the undo.
+        const save = saves.find(({ id: name, about }) =>
+          id === undefined ? about.action !== 'undo' && !about.isUndone : name === id
+        )
+        if (save === undefined) {
+          const message = `${options.saves} has no save ${id ?? 'to undo'} for this cluster. Saves are at the machine of the command that made them, and --saves names their folder; "halley class rollback" takes back only code, and "halley restore --class" reads a backup`
+          throw new CliError('SAVE_ABSENT', message)
+        }
+        const { action, at, classes } = save.about
+        const wanted = {
+          ...{ classes, save, later: saves.slice(0, saves.indexOf(save)) },
+          title: `This takes back the ${action} of ${new Date(at).toISOString()}`,
+          lines: () => readExport(save.file, { keys: [] }, () => {})
+        }
+        if (!(await bringBack(command, { action: 'undo', ...wanted }, options, terminal))) return
+        await save.describe({ ...save.about, isUndone: true })
       }
-      const { action, at, classes } = save.about
-      const wanted = {
-        ...{ classes, save, later: saves.slice(0, saves.indexOf(save)) },
-        title: `This takes back the ${action} of ${new Date(at).toISOString()}`,
-        lines: () => readExport(save.file, { keys: [] }, () => {})
-      }
-      if (!(await bringBack(command, { action: 'undo', ...wanted }, options, terminal))) return
-      await save.describe({ ...save.about, isUndone: true })
-    })
+    )
   withSaveOptions(withQuestion(command))
     .withOwnerKey()
     .withNode()
-    .examples('halley undo', 'halley undo --list', 'halley undo 2026-05-01T03-00-00-000Z-deploy --dry-run')
+    .examples(
+      'halley undo',
+      'halley undo --list',
+      'halley undo 2026-05-01T03-00-00-000Z-deploy --dry-run'
+    )
 }
 
 function show(saves: readonly Save[], folder: string): string {

@@ -49,7 +49,11 @@ export function addWatch(program: Command, terminal: Terminal): void {
       'Print an object’s state whenever it changes. The command starts with the current state, and runs until you interrupt it.'
     )
     .argument('<key>', 'key of the object', keyArgument)
-    .option('--payload <json>', 'argument for onGet, which reads it as caller.payload', jsonArgument)
+    .option(
+      '--payload <json>',
+      'argument for onGet, which reads it as caller.payload',
+      jsonArgument
+    )
     .option(
       '--pin <hash>',
       'fail unless the object’s code has this hash, which halley inspect shows',
@@ -67,7 +71,11 @@ export function addWatch(program: Command, terminal: Terminal): void {
 }
 
 /** Prints the events of a stream: the states of an object, or the results of a method. */
-export async function watch(path: string, options: WatchCommand, terminal: Terminal): Promise<void> {
+export async function watch(
+  path: string,
+  options: WatchCommand,
+  terminal: Terminal
+): Promise<void> {
   for await (const change of changesAt(path, options, terminal)) {
     terminal.out(show(change, options.json ?? false))
     if (!(await outputDrained())) return
@@ -115,7 +123,9 @@ export async function* changesAt(
       if (!isTransient(error) || (!hasAnswered && isLastNode)) throw error
       const why = lastEvent === undefined ? error.message : `the connection to ${node} is lost`
       if (!hasWarned)
-        terminal.err(explain(new CliError('NODE_UNREACHABLE', `${why}; trying again`, { node }), json))
+        terminal.err(
+          explain(new CliError('NODE_UNREACHABLE', `${why}; trying again`, { node }), json)
+        )
       if (isTimeout(error) && hasWarned) timeouts++
       hasWarned = true
       if (isTimeout(error)) continue

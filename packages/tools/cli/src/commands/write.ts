@@ -81,7 +81,9 @@ export function addPut(program: Command, terminal: Terminal): void {
       'value to store; with --code, properties of the object’s initial state',
       jsonArgument
     )
-    .addOption(new Option('--value-file <file>', 'read the value from this JSON file').conflicts('value'))
+    .addOption(
+      new Option('--value-file <file>', 'read the value from this JSON file').conflicts('value')
+    )
     .option(
       '--context <token>',
       'replace only the values that an earlier get or put returned with this context',
@@ -98,10 +100,19 @@ export function addPut(program: Command, terminal: Terminal): void {
       '--if-absent',
       'fail if the object exists; without --ordered, two such puts can both succeed during a node failure'
     )
-    .addOption(ifMatchOption('fail if the object has changed since the request that returned this context'))
-    .option('--signature <text>', 'an operator’s signature of the code, from halley sign', trimPasted)
+    .addOption(
+      ifMatchOption('fail if the object has changed since the request that returned this context')
+    )
+    .option(
+      '--signature <text>',
+      'an operator’s signature of the code, from halley sign',
+      trimPasted
+    )
     .withOwnedBy('put')
-    .option('--owned', 'create the object with the project’s key as its owner; --owner-key implies it')
+    .option(
+      '--owned',
+      'create the object with the project’s key as its owner; --owner-key implies it'
+    )
     .addOption(handToOption())
     .withOwnerKey()
     .withQuorum()
@@ -116,7 +127,11 @@ export function addPut(program: Command, terminal: Terminal): void {
       `halley put note --value '"a string needs both kinds of quotes"'`
     )
     .action(async (key: string, options: PutCommand) => {
-      if (options.code === undefined && options.value === undefined && options.valueFile === undefined) {
+      if (
+        options.code === undefined &&
+        options.value === undefined &&
+        options.valueFile === undefined
+      ) {
         command.error('error: nothing to put: give --code FILE, --value JSON or --value-file FILE')
       }
       const { context, pin, update, ifMatch } = options
@@ -154,7 +169,11 @@ async function warningsOfPut(
 }
 
 /** The node refuses a send only when it runs, which may be long after the code was stored. */
-export function warnOfSends(code: string | undefined, options: ObjectOptions, terminal: Terminal): void {
+export function warnOfSends(
+  code: string | undefined,
+  options: ObjectOptions,
+  terminal: Terminal
+): void {
   const [, call] = /\bcomet\d*\.(send|webhook)\(/.exec(code ?? '') ?? []
   if (call === undefined || options.ordered) return
   const warning = `this code uses comet.${call}, which fails in an always-writable object; add --ordered`
@@ -213,7 +232,10 @@ export function showWritten(
       ['owner', owning && asksAsOwner(owning) ? `the key in ${owning.ownerKey}` : undefined],
       ['handed to', owning?.handTo],
       ['context', context],
-      ['signature', typeof body.signed === 'boolean' ? (body.signed ? SIGNED : UNSIGNED) : undefined],
+      [
+        'signature',
+        typeof body.signed === 'boolean' ? (body.signed ? SIGNED : UNSIGNED) : undefined
+      ],
       ['used', showUsage(body.usage as Usage)],
       ['coordinated by', String(body.coordinator)]
     ]),
@@ -231,7 +253,8 @@ function noticesOf(key: string, { concurrent }: Reply['body']): string[] {
   ]
 }
 
-const TTL_IGNORED = '--ttl has had no effect, because the object has kept its lifetime, or chooses its own.'
+const TTL_IGNORED =
+  '--ttl has had no effect, because the object has kept its lifetime, or chooses its own.'
 const SIGNED = 'valid: the object may address other keys'
 const UNSIGNED =
   'not accepted: the node does not know the operator, or the key is revoked, so the object may not address other keys'
@@ -244,7 +267,9 @@ interface SetCommand extends WriteCommand {
 export function addSet(program: Command, terminal: Terminal): void {
   const command = program
     .command('set')
-    .description('Store a value, replacing any previous one. It never replaces an object with code.')
+    .description(
+      'Store a value, replacing any previous one. It never replaces an object with code.'
+    )
     .argument('<key>', 'key of the value', keyArgument)
     .argument('<value>', 'value, parsed as JSON if possible, and otherwise a string')
     .option('--text', 'store the value as a string, even if it is valid JSON, such as 42')
@@ -254,12 +279,17 @@ export function addSet(program: Command, terminal: Terminal): void {
       'lifetime, such as 90s, 15m, 8h or 30d; "keep" preserves the current lifetime',
       (text) => (/^keep$/i.test(text) ? 'keep' : durationArgument(text))
     )
-    .option('--update', 'fail unless the key exists; an object with code gets the value in its onUpdate')
+    .option(
+      '--update',
+      'fail unless the key exists; an object with code gets the value in its onUpdate'
+    )
     .option(
       '--if-absent',
       'fail if the key exists; with --ordered, only one of several concurrent clients can succeed'
     )
-    .addOption(ifMatchOption('fail if the value has changed since the request that returned this context'))
+    .addOption(
+      ifMatchOption('fail if the value has changed since the request that returned this context')
+    )
     .withOwnedBy('set')
     .withQuorum()
     .withOrdered()
@@ -274,10 +304,15 @@ export function addSet(program: Command, terminal: Terminal): void {
       const { n, r, w, ttl, update, ifMatch } = options
       checkContext(command, key, ifMatch, '--if-match')
       const value = toJson(readValue(command, typed, options))
-      const path = withQuery('', { set: true, ...conditionQuery(options), ownedBy: options.ownedBy })
+      const path = withQuery('', {
+        set: true,
+        ...conditionQuery(options),
+        ownedBy: options.ownedBy
+      })
       const body = { value, n, r, w, ttl }
       const reply = await askObject(options, key, { method: 'PUT', path, body, update })
-      if (options.json) return terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
+      if (options.json)
+        return terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
       const isPlain = reply.body.code === undefined
       const title = isPlain ? `${key} is ${JSON.stringify(value)}` : undefined
       terminal.out(showWritten(key, reply, { title }))
@@ -287,9 +322,12 @@ export function addSet(program: Command, terminal: Terminal): void {
 function readValue(command: Command, typed: string, { text, jsonValue }: SetCommand): Value {
   if (text) return typed
   // Windows removes the double quotes from JSON, so this is rarely a text that somebody wants to store.
-  const advice = 'write each double quote as \\" if the shell removes them, or store it as text with --text'
+  const advice =
+    'write each double quote as \\" if the shell removes them, or store it as text with --text'
   const refuse = (reason: string) =>
-    command.error(`error: argument 'value': ${reason}${reason.includes('is not JSON') ? `; ${advice}` : ''}`)
+    command.error(
+      `error: argument 'value': ${reason}${reason.includes('is not JSON') ? `; ${advice}` : ''}`
+    )
   return parseOr(() => (jsonValue ? exactJson(typed, 'it') : (typedValue(typed) ?? '')), refuse)
 }
 
@@ -309,7 +347,11 @@ export function addDelete(program: Command, terminal: Terminal): void {
       'Delete an object. If it has code, its onDelete handler decides. Without one, only its creator may delete it.'
     )
     .argument('<key>', 'key of the object', keyArgument)
-    .option('--payload <json>', 'argument for onDelete, which reads it as caller.payload', jsonArgument)
+    .option(
+      '--payload <json>',
+      'argument for onDelete, which reads it as caller.payload',
+      jsonArgument
+    )
     .option(
       '--context <token>',
       'delete only the versions that an earlier get returned with this context',
@@ -328,7 +370,10 @@ export function addDelete(program: Command, terminal: Terminal): void {
     .withOwnedBy('delete')
     .option('--owned', 'delete the object as its owner, with the key in --owner-key')
     .withOwnerKey()
-    .option('--force', 'delete it whoever created it, and without running onDelete; needs the scope operate')
+    .option(
+      '--force',
+      'delete it whoever created it, and without running onDelete; needs the scope operate'
+    )
     .withOrdered()
     .withSignIn()
     .withNode()

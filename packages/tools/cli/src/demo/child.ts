@@ -46,7 +46,16 @@ export async function startChild(name: string, args: readonly string[]): Promise
     child.kill('SIGKILL')
     return gone
   }
-  return { name, id, addresses, http, pid: child.pid as number, gone, kill, stop: () => stop(child, gone) }
+  return {
+    name,
+    id,
+    addresses,
+    http,
+    pid: child.pid as number,
+    gone,
+    kill,
+    stop: () => stop(child, gone)
+  }
 }
 
 export function nameOf(id: string, nodes: readonly Child[]): string {

@@ -38,7 +38,8 @@ export async function startCluster(
     return child
   }
   const replace = async (ended: Child) => {
-    if (isStopping) throw new CliError('CHILD_FAILED', `${ended.name} did not start: the demo is stopping`)
+    if (isStopping)
+      throw new CliError('CHILD_FAILED', `${ended.name} did not start: the demo is stopping`)
     const bootstrap = children.flatMap((child) => (child === ended ? [] : child.addresses))
     const child = await launch(ended.name, bootstrap)
     children[children.indexOf(ended)] = child

@@ -7,7 +7,11 @@ import { create, get, inspect, waitFor } from './requests.ts'
 const KEY = 'message'
 
 /** Puts the message and reads it, which starts its countdown. */
-export async function putMessage(nodes: readonly Child[], code: string, narrator: Narrator): Promise<void> {
+export async function putMessage(
+  nodes: readonly Child[],
+  code: string,
+  narrator: Narrator
+): Promise<void> {
   narrator.chapter(`An object with a timer: put "${KEY}" through ${(nodes[0] as Child).name}`)
   narrator.code(code)
   await create(nodes[0] as Child, KEY, code)
@@ -27,5 +31,7 @@ export async function awaitDeletion(nodes: readonly Child[], narrator: Narrator)
 async function read(node: Child, narrator: Narrator): Promise<void> {
   const got = await get(node, KEY).catch(unless('NOT_FOUND'))
   narrator.event('message', { node: node.name, found: got !== undefined, value: got?.value })
-  narrator.say(`A get through ${node.name}: ${got === undefined ? 'not found' : JSON.stringify(got.value)}`)
+  narrator.say(
+    `A get through ${node.name}: ${got === undefined ? 'not found' : JSON.stringify(got.value)}`
+  )
 }

@@ -36,12 +36,19 @@ export async function putMonitor(node: Child, victim: string, narrator: Narrator
   return key
 }
 
-export async function askMonitor(through: Child, key: string, nodes: readonly Child[], narrator: Narrator) {
+export async function askMonitor(
+  through: Child,
+  key: string,
+  nodes: readonly Child[],
+  narrator: Narrator
+) {
   const { value } = await get(through, key)
   const replicas = Object.entries(value as Record<string, boolean>)
     .map(([id, answers]) => ({ node: nameOf(id, nodes), answers }))
     .sort((a, b) => a.node.localeCompare(b.node, 'en', { numeric: true }))
   narrator.event('replicas', { key, replicas })
-  const states = replicas.map(({ node, answers }) => `${node} ${answers ? 'has a copy' : 'does not answer'}`)
+  const states = replicas.map(
+    ({ node, answers }) => `${node} ${answers ? 'has a copy' : 'does not answer'}`
+  )
   narrator.say(`"${key}" reports: ${states.join(', ')}.`)
 }

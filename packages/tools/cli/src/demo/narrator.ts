@@ -18,7 +18,8 @@ export interface Narrator {
 export function narratorFor(terminal: Terminal, json: boolean): Narrator {
   const nothing = () => {}
   if (json) {
-    const event = (name: string, details: object) => terminal.out(JSON.stringify({ event: name, ...details }))
+    const event = (name: string, details: object) =>
+      terminal.out(JSON.stringify({ event: name, ...details }))
     return { chapter: nothing, say: nothing, code: nothing, rows: nothing, event }
   }
   let first = true

@@ -7,7 +7,11 @@ import { request, waitFor } from './requests.ts'
 
 const RECOVERY_MS = 60_000
 
-export async function bringBack(killed: Child, cluster: Cluster, narrator: Narrator): Promise<void> {
+export async function bringBack(
+  killed: Child,
+  cluster: Cluster,
+  narrator: Narrator
+): Promise<void> {
   narrator.chapter(`Start ${killed.name} again, on its folder`)
   const { name, id, http, pid } = await cluster.restart(killed)
   narrator.event('restarted', { node: name, id, http, pid })
@@ -28,7 +32,10 @@ export async function bringBack(killed: Child, cluster: Cluster, narrator: Narra
 /** Each node has its own view, and the user may open the console of any. */
 async function firstProblem(nodes: readonly Child[]): Promise<string | undefined> {
   for (const node of nodes) {
-    const health = (await request(node, { method: 'GET', path: '/v1/health' })) as unknown as HealthView
+    const health = (await request(node, {
+      method: 'GET',
+      path: '/v1/health'
+    })) as unknown as HealthView
     const problem = health.warnings[0] ?? health.beforeStop[0] ?? health.remedy
     if (problem !== undefined) return problem
   }

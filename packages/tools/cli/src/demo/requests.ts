@@ -32,8 +32,12 @@ export async function request({ http }: Node, apiRequest: ApiRequest): Promise<R
   const isOrdered = apiRequest.path.startsWith('/v1/ordered/')
   for (let elapsedMs = 0; ; elapsedMs = Math.ceil(steadyMs() - startMs)) {
     try {
-      return (await ask({ node: http }, { ...apiRequest, ...(isOrdered && { attempt: { id, elapsedMs } }) }))
-        .body
+      return (
+        await ask(
+          { node: http },
+          { ...apiRequest, ...(isOrdered && { attempt: { id, elapsedMs } }) }
+        )
+      ).body
     } catch (error) {
       if (!isRetryable(error) || elapsedMs > RETRY_PERIOD_MS) throw error
       await setTimeout(PAUSE_MS)
@@ -70,7 +74,10 @@ export function get(node: Node, key: string): Promise<Reply['body']> {
 }
 
 export async function inspect(node: Node, key: string): Promise<Inspected> {
-  return (await request(node, { method: 'GET', path: objectPath(key, '/inspect') })) as unknown as Inspected
+  return (await request(node, {
+    method: 'GET',
+    path: objectPath(key, '/inspect')
+  })) as unknown as Inspected
 }
 
 /** The ids of the nodes that are responsible for the key, in order of preference. */

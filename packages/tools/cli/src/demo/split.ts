@@ -17,7 +17,8 @@ const SEAT = `export default {
 }`
 
 const MORALS = {
-  'always-writable': 'Both sides accept, and onMerge combines them: right for a cart, wrong for a seat.',
+  'always-writable':
+    'Both sides accept, and onMerge combines them: right for a cart, wrong for a seat.',
   ordered: 'Only the side with a majority of the copies decides, so the seat has one owner.'
 } as const
 
@@ -29,7 +30,11 @@ export async function showSplit(narrator: Narrator): Promise<void> {
   }
 }
 
-async function bookOnBothSides(network: TestNetwork, kind: keyof typeof MORALS, narrator: Narrator) {
+async function bookOnBothSides(
+  network: TestNetwork,
+  kind: keyof typeof MORALS,
+  narrator: Narrator
+) {
   const objectsOf = (node: TestNode) => (kind === 'ordered' ? node.ordered : node)
   const first = objectsOf(network.nodes[0] as TestNode)
   await first.put('seat', { code: SEAT })

@@ -17,7 +17,10 @@ import { askTracker, showTracker } from './tracker.ts'
 const KEY = 'greeting'
 
 const GREETING = new URL('../../../../../examples/greeting/greeting.aso.js', import.meta.url)
-const MESSAGE = new URL('../../../../../examples/self-destruct/self-destruct.aso.js', import.meta.url)
+const MESSAGE = new URL(
+  '../../../../../examples/self-destruct/self-destruct.aso.js',
+  import.meta.url
+)
 const TRACKER = new URL('../../../../../examples/tracker/tracker.aso.js', import.meta.url)
 
 const sourceOf = (example: URL) => readText(fileURLToPath(example))
@@ -36,7 +39,9 @@ export async function tellStory(cluster: Cluster, narrator: Narrator): Promise<v
   await askMonitor(first, monitor, nodes, narrator)
   await putGreeting(await sourceOf(GREETING), nodes, narrator)
   await getEverywhere(nodes, nodes, narrator, 'Get it through every node')
-  narrator.say('One replica coordinates and runs onGet. In `local` it counts the gets that it served itself.')
+  narrator.say(
+    'One replica coordinates and runs onGet. In `local` it counts the gets that it served itself.'
+  )
   const victim = await showReplicas(nodes, narrator)
   await putTickets(first, narrator)
   await drawTickets(nodes, narrator)
@@ -47,7 +52,9 @@ export async function tellStory(cluster: Cluster, narrator: Narrator): Promise<v
   const rest = nodes.filter((node) => node !== victim)
   await askMonitor(rest[0] as Child, monitor, nodes, narrator)
   await getEverywhere(rest, nodes, narrator, `Get "${KEY}" through the other nodes`)
-  narrator.say('Another replica coordinates now. The object is intact; the new replica counts its own gets.')
+  narrator.say(
+    'Another replica coordinates now. The object is intact; the new replica counts its own gets.'
+  )
   await writeMeanwhile(rest, nodes, narrator)
   narrator.chapter('Draw more tickets')
   await drawTickets(rest, narrator)
@@ -66,7 +73,11 @@ async function untilConnected(nodes: readonly Child[]): Promise<void> {
   }, CONNECT_MS)
 }
 
-async function putGreeting(code: string, nodes: readonly Child[], narrator: Narrator): Promise<void> {
+async function putGreeting(
+  code: string,
+  nodes: readonly Child[],
+  narrator: Narrator
+): Promise<void> {
   const node = nodes[0] as Child
   narrator.chapter(`Put "${KEY}" through ${node.name}`)
   narrator.code(code)

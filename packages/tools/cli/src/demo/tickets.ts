@@ -21,7 +21,9 @@ export async function putTickets(node: Child, narrator: Narrator): Promise<void>
 }
 
 function isComplete({ members, outgoing }: GroupView): boolean {
-  return outgoing === undefined && members.filter(({ state }) => state === 'current').length >= MEMBERS
+  return (
+    outgoing === undefined && members.filter(({ state }) => state === 'current').length >= MEMBERS
+  )
 }
 
 export async function drawTickets(through: readonly Child[], narrator: Narrator): Promise<void> {

@@ -46,7 +46,9 @@ export async function askTracker(code: string): Promise<readonly Answer[]> {
 }
 
 export function showTracker(answers: readonly Answer[], narrator: Narrator): void {
-  narrator.chapter('A tracker that prefers near peers: examples/tracker, on simulated nodes in six cities')
+  narrator.chapter(
+    'A tracker that prefers near peers: examples/tracker, on simulated nodes in six cities'
+  )
   narrator.say(
     'A get announces its caller. onGet ranks the other peers by the coordinates that their nodes have measured.'
   )

@@ -70,7 +70,9 @@ export async function* readCalls(
     }
   }
   if (number === 0) warn?.('has no records')
-  else for (const field of absent) warn?.(`has no value for {${field}}, so every call gets null for it`)
+  else
+    for (const field of absent)
+      warn?.(`has no value for {${field}}, so every call gets null for it`)
 }
 
 function valueIn({ fields }: FileRecord, field: string): Value | undefined {

@@ -15,7 +15,14 @@ import {
   TableError
 } from '@halley/lab/spreadsheet'
 import type { Value } from '@halley/model'
-import { atLine, type ColumnType, type ColumnTypes, type FileRecord, jsonAt, type Text } from './record.ts'
+import {
+  atLine,
+  type ColumnType,
+  type ColumnTypes,
+  type FileRecord,
+  jsonAt,
+  type Text
+} from './record.ts'
 
 type Warn = ((doubt: string) => void) | undefined
 
@@ -41,9 +48,12 @@ export async function* csvRecords(
   reopen: (() => Promise<Text>) | undefined
 ): AsyncGenerator<FileRecord> {
   const named = [...fields, ...types.keys()]
-  const header = named.length === 0 ? firstLineOf(text.head, warn) : headerWith(named, text.head, warn)
+  const header =
+    named.length === 0 ? firstLineOf(text.head, warn) : headerWith(named, text.head, warn)
   const names = namesOf(header, named, warn)
-  const columns = names.map((name) => typed(name, types.get(name) ?? 'text', header.separator, warn))
+  const columns = names.map((name) =>
+    typed(name, types.get(name) ?? 'text', header.separator, warn)
+  )
   try {
     for await (const { line, cells } of streamRows(text.head, text.rest, header)) {
       const entries: [string, Value][] = []
@@ -51,7 +61,8 @@ export async function* csvRecords(
         const cell = cells[at] ?? ''
         const column = columns[at]
         if (name === '') {
-          if (cell !== '') throw atLine(line, `column ${at + 1} has a value, but no name in the header`)
+          if (cell !== '')
+            throw atLine(line, `column ${at + 1} has a value, but no name in the header`)
         } else if (column === undefined) entries.push([name, cell])
         else if (cell.trim() !== '') {
           let value = attempt(column, cell, line)
@@ -73,7 +84,8 @@ export async function* csvRecords(
 // ── the header ──
 
 function headerWith(named: readonly string[], head: string, warn: Warn): Start {
-  const fits = (cells: readonly string[]) => named.every((name) => cells.some((cell) => isAlike(cell, name)))
+  const fits = (cells: readonly string[]) =>
+    named.every((name) => cells.some((cell) => isAlike(cell, name)))
   const header = findHeader(head, fits)
   if (header === undefined) {
     const first = JSON.stringify(head.trimStart().split('\n', 1)[0]?.slice(0, 200))
@@ -81,7 +93,9 @@ function headerWith(named: readonly string[], head: string, warn: Warn): Start {
   }
   const { line, cells, separator } = header
   const below = head.split('\n').slice(line).join('\n')
-  const rival = findHeader(below, (other) => fits(other) && !isAlike(other.join(), cells.join()), [separator])
+  const rival = findHeader(below, (other) => fits(other) && !isAlike(other.join(), cells.join()), [
+    separator
+  ])
   if (rival !== undefined)
     warn?.(
       `has its header in line ${line}, so line ${line + rival.line} counts as a record; if line ${line} is a title, remove it, or name a column that it lacks`
@@ -93,7 +107,9 @@ function headerWith(named: readonly string[], head: string, warn: Warn): Start {
 function firstLineOf(head: string, warn: Warn): Start {
   const lines = head.split('\n')
   const at = lines.findIndex((line) => /[^\s,;|]/.test(line) && !/^"?sep=/i.test(line))
-  const [first = '', second = '', third = ''] = lines.slice(at).filter((line) => /[^\s,;|]/.test(line))
+  const [first = '', second = '', third = ''] = lines
+    .slice(at)
+    .filter((line) => /[^\s,;|]/.test(line))
   const header = findHeader(first, (cells) => cells.some(Boolean))
   if (header === undefined) throw atLine(1, 'the file has no header')
   const remedy = 'name a column of the header, as in --types NAME=text'
@@ -116,7 +132,9 @@ function namesOf({ line, cells }: Row, named: readonly string[], warn: Warn): re
   const names = header.map((name) => {
     if (isExact || named.includes(name)) return name
     const lowered =
-      name === name.toUpperCase() ? name.toLowerCase() : name.replace(/^./u, (first) => first.toLowerCase())
+      name === name.toUpperCase()
+        ? name.toLowerCase()
+        : name.replace(/^./u, (first) => first.toLowerCase())
     return named.find((field) => isAlike(field, name)) ?? lowered
   })
   const lacking = named.find((field) => !names.includes(field))
@@ -172,13 +190,23 @@ function attempt(column: Typed, cell: string, line: number): Value | CellError {
 }
 
 /** Reads ahead until a cell proves the notation of its column. */
-async function learnFrom({ head, rest }: Text, header: Start, at: number, column: Typed): Promise<void> {
+async function learnFrom(
+  { head, rest }: Text,
+  header: Start,
+  at: number,
+  column: Typed
+): Promise<void> {
   await using _ = rest
   for await (const { cells } of streamRows(head, rest, header))
     if (column.learn?.(cells[at]?.trim() ?? '')) return
 }
 
-function refusalOf(cell: string, name: string, column: Typed, { message, isAmbiguous }: CellError): string {
+function refusalOf(
+  cell: string,
+  name: string,
+  column: Typed,
+  { message, isAmbiguous }: CellError
+): string {
   const alternative = isAmbiguous ? `, or use the type ${column.exactTypes}` : ''
   return `${JSON.stringify(cell.slice(0, 100))} in the column ${name} ${message}${alternative}`
 }

@@ -17,7 +17,10 @@ export async function* jsonRecords(chunks: AsyncIterable<string>): AsyncGenerato
       if (depth === 0 && character !== '{') {
         if (character === (isInArray ? ']' : '[')) isInArray = !isInArray
         else if (!/[\s,]/.test(character))
-          throw atLine(line, `a record is an object in { and }, but here is ${JSON.stringify(character)}`)
+          throw atLine(
+            line,
+            `a record is an object in { and }, but here is ${JSON.stringify(character)}`
+          )
         continue
       }
       if (depth === 0) [text, firstLine] = ['', line]
@@ -32,9 +35,13 @@ export async function* jsonRecords(chunks: AsyncIterable<string>): AsyncGenerato
       else if (isInString) isEscaped = character === '\\'
       else if (character === '{') depth++
       else if (character === '}' && --depth === 0)
-        yield { line: firstLine, fields: jsonAt(firstLine, text, 'the record') as FileRecord['fields'] }
+        yield {
+          line: firstLine,
+          fields: jsonAt(firstLine, text, 'the record') as FileRecord['fields']
+        }
     }
   }
-  if (depth > 0) throw atLine(firstLine, 'the record has no closing }; the file may have been cut off')
+  if (depth > 0)
+    throw atLine(firstLine, 'the record has no closing }; the file may have been cut off')
   if (isInArray) throw atLine(line, 'the array has no closing ]; the file may have been cut off')
 }

@@ -58,7 +58,11 @@ const FIRST_RECORDS = 10
 type Outcome = 'called' | 'skipped' | 'refused' | 'unknown'
 
 /** @throws CliError LOAD_INCOMPLETE, INTERRUPTED, FILE_INVALID, and those of the node */
-export async function load(plan: LoadPlan, options: LoadOptions, terminal: Terminal): Promise<void> {
+export async function load(
+  plan: LoadPlan,
+  options: LoadOptions,
+  terminal: Terminal
+): Promise<void> {
   const retries = new Retries(options, terminal)
   const purpose = await purposeOf(plan, retries)
   const warn = (doubt: string) =>
@@ -123,7 +127,8 @@ class Load {
 
   async run(calls: () => AsyncIterable<RecordCall>): Promise<void> {
     const { total, progress } = this.#parts
-    if (total !== undefined && progress.hasBegun) for await (const call of calls()) this.#checkUnchanged(call)
+    if (total !== undefined && progress.hasBegun)
+      for await (const call of calls()) this.#checkUnchanged(call)
     const stop = stopRequest()
     const interrupted = stop.requested.then(() => {
       this.#failure ??= new CliError('INTERRUPTED', 'interrupted')
@@ -139,7 +144,8 @@ class Load {
 
   async #startAll(calls: AsyncIterable<RecordCall>): Promise<void> {
     for await (const call of calls) {
-      if (this.#unfinished === CONCURRENCY) await new Promise<void>((resolve) => (this.#onRoom = resolve))
+      if (this.#unfinished === CONCURRENCY)
+        await new Promise<void>((resolve) => (this.#onRoom = resolve))
       if (this.#failure !== undefined) return
       this.#checkUnchanged(call)
       this.#unfinished++
@@ -176,7 +182,9 @@ class Load {
       this.#failure ??= error instanceof CliError ? this.#located(error, call) : error
     }
     if (call.number % 100 === 0)
-      terminal.status?.(`record ${grouped(call.number)}${total === undefined ? '' : ` of ${grouped(total)}`}`)
+      terminal.status?.(
+        `record ${grouped(call.number)}${total === undefined ? '' : ` of ${grouped(total)}`}`
+      )
   }
 
   async #make(call: RecordCall): Promise<Outcome> {
@@ -217,7 +225,9 @@ class Load {
   #located(error: CliError, { line, id, emptyColumns }: RecordCall): CliError {
     const { options, plan } = this.#parts
     const { each } = options
-    const written = plan.args.map((one) => ('field' in one ? `{${one.field}}` : 'a constant')).join(', ')
+    const written = plan.args
+      .map((one) => ('field' in one ? `{${one.field}}` : 'a constant'))
+      .join(', ')
     const aboutCells =
       emptyColumns.length > 0
         ? `the record has no value for ${emptyColumns.join(', ')}, because an empty cell with a type is left out`
@@ -237,8 +247,11 @@ class Load {
     const made = `made ${plural(called, 'call')}`
     if (this.#failure !== undefined)
       throw resumable(this.#failure, `${made}; the same command continues`, counts)
-    const before = skipped === 0 ? '' : `; skipped ${grouped(skipped)} that ${progress.file} lists as made`
-    terminal.out(options.json ? JSON.stringify({ ...counts, progress: progress.file }) : made + before)
+    const before =
+      skipped === 0 ? '' : `; skipped ${grouped(skipped)} that ${progress.file} lists as made`
+    terminal.out(
+      options.json ? JSON.stringify({ ...counts, progress: progress.file }) : made + before
+    )
     if (called === 0 && skipped > 0 && !options.json)
       terminal.err(
         `warning: nothing was loaded; if the instances are gone, remove ${progress.file} and repeat the command`
@@ -256,5 +269,8 @@ class Load {
 /** Whether every other record would be refused too. */
 function isOfAllRecords(error: CliError): boolean {
   if (error.code === 'METHOD_UNKNOWN') return true
-  return !isFromMethod(error) && /^(?:CLASS_UNKNOWN|NOT_A_NODE|REQUEST_INVALID|FILE_\w+)$/.test(error.code)
+  return (
+    !isFromMethod(error) &&
+    /^(?:CLASS_UNKNOWN|NOT_A_NODE|REQUEST_INVALID|FILE_\w+)$/.test(error.code)
+  )
 }

@@ -37,7 +37,13 @@ export async function* readRecords(
     }
     // The parser is loaded only here, so that other commands start faster.
     const { csvRecords } = await import('./csv.ts')
-    yield* csvRecords(text, fields, types, warn, (await isStream(file)) ? undefined : () => open(file))
+    yield* csvRecords(
+      text,
+      fields,
+      types,
+      warn,
+      (await isStream(file)) ? undefined : () => open(file)
+    )
   } catch (error) {
     throw isNotText(error) ? invalidInput(file, NOT_UTF8) : inFile(file, error)
   }
@@ -62,7 +68,10 @@ async function* joined(head: string, rest: AsyncIterable<string>): AsyncGenerato
 /** Adds the name of the file to an error from `atLine`. */
 export function inFile(file: string, error: unknown): unknown {
   if (!hasCode(error, 'FILE_INVALID') || 'file' in error.details) return error
-  return new CliError(error.code, `${inputName(file)}, ${error.message}`, { file, ...error.details })
+  return new CliError(error.code, `${inputName(file)}, ${error.message}`, {
+    file,
+    ...error.details
+  })
 }
 
 /** Turns every line end into \n, also inside the cells of a CSV file. */

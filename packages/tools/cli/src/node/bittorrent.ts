@@ -1,6 +1,12 @@
 // The BitTorrent options of `halley start`. process.ts loads the code of the gateway only if one of them asks for it.
 import type { BittorrentOptions } from '@halley/bittorrent'
-import { type Command, eachArgument, hostPortArgument, proxiesArgument, readCode } from '@halley/cli-kit'
+import {
+  type Command,
+  eachArgument,
+  hostPortArgument,
+  proxiesArgument,
+  readCode
+} from '@halley/cli-kit'
 import { defined } from '@halley/model'
 
 export interface BittorrentArguments {
@@ -67,19 +73,25 @@ export function withBittorrent(command: Command): Command {
 
 /** @returns why the options do not fit together, or undefined if they do */
 export function bittorrentFault(options: BittorrentArguments): string | undefined {
-  const { bittorrent, bittorrentBootstrap, tracker, trackerObject, announceRate, announceRateAll } = options
+  const { bittorrent, bittorrentBootstrap, tracker, trackerObject, announceRate, announceRateAll } =
+    options
   if (options.trackerProxy !== undefined && (tracker ?? options.pkarr) === undefined)
     return '--tracker-proxy needs --tracker or --pkarr'
   if (bittorrentBootstrap !== undefined && bittorrent === undefined)
     return '--bittorrent-bootstrap needs --bittorrent'
   if (options.bittorrentProximity && bittorrent === undefined)
     return '--bittorrent-proximity needs --bittorrent'
-  if (options.trackerProximity && tracker === undefined) return '--tracker-proximity needs --tracker'
+  if (options.trackerProximity && tracker === undefined)
+    return '--tracker-proximity needs --tracker'
   if ((options.bittorrentProximity || options.trackerProximity) && trackerObject !== undefined)
     return `--${options.trackerProximity ? 'tracker' : 'bittorrent'}-proximity and --tracker-object both choose the peers that a client gets; use one of them. The object is told the round-trip times`
   if (trackerObject !== undefined && bittorrent === undefined && tracker === undefined)
     return '--tracker-object needs --bittorrent or --tracker'
-  if ((announceRate ?? announceRateAll) !== undefined && bittorrent === undefined && tracker === undefined)
+  if (
+    (announceRate ?? announceRateAll) !== undefined &&
+    bittorrent === undefined &&
+    tracker === undefined
+  )
     return '--announce-rate and --announce-rate-all need --bittorrent or --tracker'
   return undefined
 }
@@ -88,7 +100,13 @@ export function bittorrentFault(options: BittorrentArguments): string | undefine
 export async function bittorrentOptions(
   options: BittorrentArguments
 ): Promise<BittorrentOptions | undefined> {
-  const { bittorrent: mainline, bittorrentBootstrap: bootstrap, tracker, trackerObject, pkarr } = options
+  const {
+    bittorrent: mainline,
+    bittorrentBootstrap: bootstrap,
+    tracker,
+    trackerObject,
+    pkarr
+  } = options
   if ((mainline ?? tracker ?? pkarr) === undefined) return undefined
   const { announceRate: address, announceRateAll: all, trackerProxy: trackerProxies } = options
   const proximity = options.bittorrentProximity || undefined

@@ -20,13 +20,21 @@ export interface DataNames {
 /** The default of --data, and the folder in the settings of `halley cluster init`. */
 const USUAL = ['halley-data', 'data']
 
-export function chooseDataFolder(names: DataNames): { readonly data: string; readonly warning?: string } {
+export function chooseDataFolder(names: DataNames): {
+  readonly data: string
+  readonly warning?: string
+} {
   const { data, config, configured, flags } = names
   // No node starts in a file, so the error is all that there is to say.
   if (existsSync(data) && statSync(data).isFile()) return { data }
   const isOther = (folder: string) => hasDatabase(folder) && realPath(folder) !== realPath(data)
   const home = config ? dirname(config) : undefined
-  if (home !== undefined && realPath(home) === realPath(data) && configured && isOther(configured)) {
+  if (
+    home !== undefined &&
+    realPath(home) === realPath(data) &&
+    configured &&
+    isOther(configured)
+  ) {
     const twice = `--data names ${data}, and ${config} names ${configured}`
     return hasDatabase(data)
       ? {

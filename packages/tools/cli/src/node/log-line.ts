@@ -13,7 +13,8 @@ export function logLine({ at, details, ...fields }: LogEvent, format: LogFormat)
   const time = new Date(at).toISOString()
   const { level, message, cause, remedy } = fields
   // `fields` is spread twice: first for the order of the keys, and last so that no detail can replace one of them.
-  if (format === 'json') return printableLine(JSON.stringify({ time, ...fields, ...details, ...fields }))
+  if (format === 'json')
+    return printableLine(JSON.stringify({ time, ...fields, ...details, ...fields }))
   const why = cause === undefined ? '' : `: ${cause}`
   const advice = remedy === undefined ? '' : `. ${remedy}`
   return printableLine(`${time} ${level.padEnd(5)} ${message}${why}${advice}`)

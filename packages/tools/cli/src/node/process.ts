@@ -55,8 +55,21 @@ const LEFT = 'this node has left the ring, and other nodes hold all its copies: 
 const STOP_MS = 20_000
 
 /** Runs until `stop` is requested. @throws HalleyError, GatewayError, CliError STOP_SLOW */
-export async function runNode(options: NodeProcess, stop: StopRequest, terminal: Terminal): Promise<void> {
-  const { gateway: http, json, logForm, drainMs, bittorrent, backups, application, ...rest } = options
+export async function runNode(
+  options: NodeProcess,
+  stop: StopRequest,
+  terminal: Terminal
+): Promise<void> {
+  const {
+    gateway: http,
+    json,
+    logForm,
+    drainMs,
+    bittorrent,
+    backups,
+    application,
+    ...rest
+  } = options
   const { warnings = [], ...own } = rest
   const node = { ...own, [SERVERS]: serversOf(http).concat(application?.server ?? []) }
   // createNode checks this too, but the UDP ports are reserved before it runs.
@@ -66,14 +79,23 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
   const warn = (event: string, warning: string): void =>
     logNow({ level: 'warn', event, message: warning, details: { warning } })
   const onFault = (fault: unknown): void =>
-    logNow({ level: 'error', event: 'fault', message: faultText(fault), remedy: 'Please report it' })
+    logNow({
+      level: 'error',
+      event: 'fault',
+      message: faultText(fault),
+      remedy: 'Please report it'
+    })
   const warning = remoteFolder(options.data)
   if (warning !== undefined) warn('remote-folder', warning)
   for (const mistake of warnings) warn('option-mistaken', mistake)
   const udp = [bittorrent?.mainline ?? [], bittorrent?.tracker ?? []].flat()
   const running = await reserving(udp, () => createNode({ ...node, log }))
   try {
-    const gateway = await startGateway(running, { ...http, onNotice: (line) => warn('http', line), onFault })
+    const gateway = await startGateway(running, {
+      ...http,
+      onNotice: (line) => warn('http', line),
+      onFault
+    })
     try {
       let torrents: Bittorrent | undefined
       if (bittorrent !== undefined) {
@@ -97,21 +119,31 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
         announce(running, gateway, torrents, served?.url, options, terminal)
         logNow(started(running, gateway, options))
         void tuneHeap(torrents !== undefined)
-        const why = await Promise.race([stop.requested, running.departed.then(() => 'left' as const)])
+        const why = await Promise.race([
+          stop.requested,
+          running.departed.then(() => 'left' as const)
+        ])
         if (why === 'left') await setTimeout(LEFT_MS)
-        if (!json) terminal.out(why === 'left' ? LEFT : 'stopping, after open requests have finished')
+        if (!json)
+          terminal.out(why === 'left' ? LEFT : 'stopping, after open requests have finished')
         const message = why === 'left' ? LEFT : 'the node was asked to stop'
         logNow({ level: 'info', event: 'stopping', message })
         if (why !== 'left') await running.drain(drainMs)
       } finally {
-        await Promise.all([inTime(served?.stop()), inTime(torrents?.stop()), inTime(schedule?.stop())])
+        await Promise.all([
+          inTime(served?.stop()),
+          inTime(torrents?.stop()),
+          inTime(schedule?.stop())
+        ])
       }
     } finally {
       await inTime(gateway.stop())
     }
   } finally {
     // A node that leaves for good takes as long as its data needs, and gives up by itself when nothing moves.
-    await (node.leaveOnStop ? running.stop() : inTime(running.stop(), STOP_MS + HANDOVER_AT_MOST_MS))
+    await (node.leaveOnStop
+      ? running.stop()
+      : inTime(running.stop(), STOP_MS + HANDOVER_AT_MOST_MS))
   }
   terminal.out(
     json
@@ -173,7 +205,8 @@ const IPV6_ADVICE =
 
 /** Whether the node is meant to be reached from other machines, but only by IPv4, which this one lacks. */
 function listensInVain({ listen = [] }: NodeProcess): boolean {
-  if (listen.length === 0 || !listen.every((address) => address.startsWith('/ip4/0.0.0.0/'))) return false
+  if (listen.length === 0 || !listen.every((address) => address.startsWith('/ip4/0.0.0.0/')))
+    return false
   // A link-local address has a scope.
   const routable = machineAddresses().filter(({ internal, scopeid }) => !internal && !scopeid)
   return routable.length > 0 && routable.every(({ family }) => family === 'IPv6')
@@ -185,7 +218,9 @@ function started(node: HalleyNode, { url }: Gateway, options: NodeProcess): Omit
   const { placement, quorum, programs } = node.status()
   const configuration = {
     ...{ version: programs.version, data, http: url },
-    ...Object.fromEntries(Object.keys(NODE_OPTIONS).map((name) => [name, Reflect.get(options, name)])),
+    ...Object.fromEntries(
+      Object.keys(NODE_OPTIONS).map((name) => [name, Reflect.get(options, name)])
+    ),
     ...{ listen: node.addresses(), placement, ...quorum, ...tuning }
   }
   const shown = Object.entries(configuration).flatMap(([name, value]) =>
@@ -204,7 +239,9 @@ function faultText(fault: unknown): string {
 // Newcomers often start a single node and put something, which fails with the default quorum. A member of a cluster must keep its quorums.
 function aloneAdvice(r: number, w: number, problems: readonly HealthProblem[]): string {
   const isFirst = problems.some(({ kind }) => kind === 'peers-unknown')
-  const advice = isFirst ? 'start more, or this one with --n 1 --r 1 --w 1' : 'start the other nodes'
+  const advice = isFirst
+    ? 'start more, or this one with --n 1 --r 1 --w 1'
+    : 'start the other nodes'
   return `a read needs ${plural(r, 'node')} and a write ${w}: ${advice}`
 }
 
@@ -215,7 +252,8 @@ function trackerUrls(at: string): string {
 async function inTime(stopping: Promise<void> | undefined, limitMs = STOP_MS): Promise<void> {
   const slow = Promise.withResolvers<never>()
   const timer = globalThis.setTimeout(
-    () => slow.reject(new CliError('STOP_SLOW', `the node did not stop within ${limitMs / 1_000} s`)),
+    () =>
+      slow.reject(new CliError('STOP_SLOW', `the node did not stop within ${limitMs / 1_000} s`)),
     limitMs
   )
   try {

@@ -26,7 +26,9 @@ const TYPES: ReadonlyMap<number, string> = new Map([
 /** The warning, without a full stop; undefined for a local disk. @param typeOf throws if there is no such folder */
 export function remoteFolder(data: string, typeOf = fileSystemType): string | undefined {
   const folder = resolve(data)
-  const type = /^\\\\[^?.]/.test(folder) ? 'a network share' : TYPES.get(nearestType(folder, typeOf))
+  const type = /^\\\\[^?.]/.test(folder)
+    ? 'a network share'
+    : TYPES.get(nearestType(folder, typeOf))
   if (type === undefined) return undefined
   return `${data} is on a network file system (${type}), where the database can be damaged; use a local disk`
 }

@@ -3,7 +3,10 @@ import { hostPortArgument } from '@halley/cli-kit'
 import { listenUdp } from 'halley/internal'
 
 /** Runs `start` while the UDP addresses (HOST:PORT) are taken. If one cannot be taken, its user reports that later. */
-export async function reserving<T>(addresses: readonly string[], start: () => Promise<T>): Promise<T> {
+export async function reserving<T>(
+  addresses: readonly string[],
+  start: () => Promise<T>
+): Promise<T> {
   const ignore = (): undefined => undefined
   const opening = addresses
     .map((address) => hostPortArgument(address))

@@ -68,7 +68,10 @@ export async function replay(
     return last?.end
   })
   const json = (value: unknown) => JSON.stringify(toJson((value ?? null) as Value))
-  if (status.state === 'completed' && !isDeepStrictEqual(end?.result ?? null, status.result ?? null)) {
+  if (
+    status.state === 'completed' &&
+    !isDeepStrictEqual(end?.result ?? null, status.result ?? null)
+  ) {
     const message = `the steps are the same, but the result was ${json(status.result)}, and is now ${json(end?.result)}`
     throw new CliError('REPLAY_DIFFERS', message, { method: 'the workflow' })
   }
@@ -85,9 +88,14 @@ export async function replay(
 }
 
 async function fileOf(name: string): Promise<string> {
-  const file = (await codeFilesOf({ folder: '.', files: [] })).find((one) => nameOfFile(one) === name)
+  const file = (await codeFilesOf({ folder: '.', files: [] })).find(
+    (one) => nameOfFile(one) === name
+  )
   if (file !== undefined) return file
-  throw new CliError('FILE_UNREADABLE', `the project in this folder has no workflow ${name}; name its file`)
+  throw new CliError(
+    'FILE_UNREADABLE',
+    `the project in this folder has no workflow ${name}; name its file`
+  )
 }
 
 async function readSaved(file: string, name: string, id: string): Promise<SavedRun> {
@@ -105,7 +113,8 @@ async function readSaved(file: string, name: string, id: string): Promise<SavedR
     Array.isArray(entry?.began) && Math.abs(Number(entry.at)) < LATEST_TIME_MS
   if (!Array.isArray(entries) || entries[0]?.type !== 'start' || !entries.every(isEntry) || !status)
     throw invalid('is not what "halley run journal" prints')
-  if (workflow !== name || saved.id !== id) throw invalid(`is the journal of ${workflow}/${saved.id}`)
+  if (workflow !== name || saved.id !== id)
+    throw invalid(`is the journal of ${workflow}/${saved.id}`)
   return saved as SavedRun
 }
 

@@ -29,7 +29,9 @@ export function showTimeline(key: string, { status, items, omitted }: ShownTimel
   ])
   const by = caller?.object === undefined ? '' : `, by ${caller.object}`
   const ended =
-    endedAt === undefined ? undefined : `${showTime(endedAt)}, after ${showDuration(endedAt - startedAt)}`
+    endedAt === undefined
+      ? undefined
+      : `${showTime(endedAt)}, after ${showDuration(endedAt - startedAt)}`
   return [
     printableLine(`${key}: ${showState(status)}`),
     aligned([
@@ -46,7 +48,9 @@ export function showTimeline(key: string, { status, items, omitted }: ShownTimel
     ]),
     '',
     columns([['time', 'step', 'what', 'state', 'took', 'value'], ...rows]),
-    ...(omitted === 0 ? [] : [`Left out: ${plural(omitted, 'earlier line')}. A larger --last shows them.`])
+    ...(omitted === 0
+      ? []
+      : [`Left out: ${plural(omitted, 'earlier line')}. A larger --last shows them.`])
   ].join('\n')
 }
 
@@ -63,16 +67,20 @@ export function showStatus(status: RunStatus): string {
 }
 
 export function showRuns(runs: readonly ListedRun[]): string {
-  const rows = runs.map(({ id, state, code, cleanupError, version, startedAt, endedAt = wallMs() }) => [
-    printableLine(id),
-    state,
-    showTime(startedAt),
-    showDuration(endedAt - startedAt),
-    `${version}`,
-    printableLine(
-      [state === 'failed' && code, cleanupError && `cleanup: ${cleanupError}`].filter(Boolean).join(', ')
-    )
-  ])
+  const rows = runs.map(
+    ({ id, state, code, cleanupError, version, startedAt, endedAt = wallMs() }) => [
+      printableLine(id),
+      state,
+      showTime(startedAt),
+      showDuration(endedAt - startedAt),
+      `${version}`,
+      printableLine(
+        [state === 'failed' && code, cleanupError && `cleanup: ${cleanupError}`]
+          .filter(Boolean)
+          .join(', ')
+      )
+    ]
+  )
   return columns([['run', 'state', 'started', 'duration', 'version', 'error'], ...rows])
 }
 
@@ -120,7 +128,9 @@ function showDuration(ms: number): string {
 
 function cell(text: string): string {
   const line = printableLine(text.trim())
-  return line.length > CELL_CHARACTERS ? `${line.slice(0, CELL_CHARACTERS - 1).toWellFormed()}…` : line
+  return line.length > CELL_CHARACTERS
+    ? `${line.slice(0, CELL_CHARACTERS - 1).toWellFormed()}…`
+    : line
 }
 
 /** The names are not shortened, because the end of a URL often tells which payment it is. */

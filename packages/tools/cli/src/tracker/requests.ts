@@ -41,6 +41,9 @@ export async function* pagesAt<Page extends { readonly next?: string }>(
 
 /** The items of each page that has some. @param name the property that has the items */
 export async function* itemsOf<T>(target: Target, path: string, name: string): AsyncGenerator<T[]> {
-  for await (const { [name]: items = [] } of pagesAt<Record<string, T[]> & { next?: string }>(target, path))
+  for await (const { [name]: items = [] } of pagesAt<Record<string, T[]> & { next?: string }>(
+    target,
+    path
+  ))
     if (items.length > 0) yield items
 }

@@ -28,7 +28,8 @@ export interface Torrents {
   readonly skipped: { readonly lines: number; readonly files: readonly string[] }
 }
 
-export const TORRENTS = 'hexadecimal info-hashes, magnet links, .torrent files, or folders of such files'
+export const TORRENTS =
+  'hexadecimal info-hashes, magnet links, .torrent files, or folders of such files'
 
 /** A line names one torrent. */
 const LINE_BYTES = 1024 * 1024
@@ -59,7 +60,8 @@ export async function readTorrents(
   const hybrids = new Set<string>()
 
   const addTorrent = async (path: string, source: AsyncIterable<Uint8Array> = bytesOf(path)) => {
-    const tooLarge = () => invalidInput(path, 'is too large for a .torrent file; nothing was changed')
+    const tooLarge = () =>
+      invalidInput(path, 'is too large for a .torrent file; nothing was changed')
     const bytes = await readAtMost(source, TORRENT_BYTES, tooLarge)
     let hashes: string[] = []
     try {
@@ -67,7 +69,8 @@ export async function readTorrents(
     } catch (error) {
       if (!(error instanceof ModelError)) throw error
       const why = `${printableLine(inputName(path))} is not a .torrent file: ${error.message}`
-      if (!skipsInvalid) throw new CliError('FILE_INVALID', `${why}; nothing was changed`, { file: path })
+      if (!skipsInvalid)
+        throw new CliError('FILE_INVALID', `${why}; nothing was changed`, { file: path })
       files.push(why)
     }
     if (hashes.length > 1) hybrids.add(hashes.join())
@@ -77,7 +80,10 @@ export async function readTorrents(
     }
   }
   /** @param addOther takes a file that is no torrent */
-  const addPath = async (path: string, addOther: (source: AsyncIterable<Uint8Array>) => Promise<void>) => {
+  const addPath = async (
+    path: string,
+    addOther: (source: AsyncIterable<Uint8Array>) => Promise<void>
+  ) => {
     if ((await statOf(path))?.isDirectory()) {
       for (const found of await torrentsIn(path)) await addTorrent(found)
       return
@@ -119,9 +125,16 @@ function statOf(path: string) {
 
 /** The `.torrent` files in a folder and below it. @throws CliError FILE_UNREADABLE */
 async function torrentsIn(folder: string): Promise<string[]> {
-  const entries = await readdir(folder, { recursive: true, withFileTypes: true }).catch((error: Error) => {
-    throw new CliError('FILE_UNREADABLE', `cannot read ${folder}: ${error.message}`, { file: folder }, error)
-  })
+  const entries = await readdir(folder, { recursive: true, withFileTypes: true }).catch(
+    (error: Error) => {
+      throw new CliError(
+        'FILE_UNREADABLE',
+        `cannot read ${folder}: ${error.message}`,
+        { file: folder },
+        error
+      )
+    }
+  )
   // macOS leaves a file `._NAME` beside each one that it copies.
   const isTorrent = (name: string) => TORRENT_NAME.test(name) && !name.startsWith('._')
   return entries
@@ -146,13 +159,19 @@ async function peek(chunks: AsyncGenerator<Buffer>) {
 }
 
 /** @throws CliError FILE_UNREADABLE, FILE_INVALID */
-async function readList(file: string, source: AsyncIterable<Uint8Array>, list: HashList): Promise<void> {
-  const tooLong = () => invalidInput(file, 'has a line that is longer than 1 MiB. Nothing was changed')
+async function readList(
+  file: string,
+  source: AsyncIterable<Uint8Array>,
+  list: HashList
+): Promise<void> {
+  const tooLong = () =>
+    invalidInput(file, 'has a line that is longer than 1 MiB. Nothing was changed')
   try {
     for await (const line of linesOf(withShortLines(source, LINE_BYTES, tooLong)))
       for (const part of line.split('\r')) list.add(part)
   } catch (error) {
-    if (isNotText(error)) throw invalidInput(file, 'is not UTF-8; save it as UTF-8. Nothing was changed')
+    if (isNotText(error))
+      throw invalidInput(file, 'is not UTF-8; save it as UTF-8. Nothing was changed')
     if (!(error instanceof ModelError)) throw error
     const message = `${inputName(file)}: ${printableLine(error.message)}; nothing was changed`
     throw new CliError('FILE_INVALID', message, { file, ...error.details })

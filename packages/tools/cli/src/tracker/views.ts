@@ -87,7 +87,9 @@ async function countSwarms(target: Target, hashes: readonly string[]): Promise<S
   const swarms: SwarmsPage['swarms'][number][] = []
   for (let at = 0; at < hashes.length; at += COUNTED) {
     const path = `/swarms?infoHash=${hashes.slice(at, at + COUNTED)}`
-    swarms.push(...(await request<SwarmsPage>(target, { method: 'GET', path, isOneOfMany: true })).swarms)
+    swarms.push(
+      ...(await request<SwarmsPage>(target, { method: 'GET', path, isOneOfMany: true })).swarms
+    )
   }
   return { swarms }
 }
@@ -96,17 +98,22 @@ const SWARM_HEADS = ['info-hash', 'seeds  ', 'leechers', 'completed', 'source']
 
 /** The last two columns appear only if they have something to say. @param paths by info-hash */
 function showSwarms(swarms: SwarmsPage['swarms'], paths: Torrents['paths'] = new Map()): string {
-  const [hasRefused, hasFiles] = [swarms.some(({ refused }) => refused !== undefined), paths.size > 0]
+  const [hasRefused, hasFiles] = [
+    swarms.some(({ refused }) => refused !== undefined),
+    paths.size > 0
+  ]
   const more = (policy: string, file: string) => [
     ...(hasRefused ? [policy] : []),
     ...(hasFiles ? [file] : [])
   ]
-  const rows = swarms.map(({ infoHash, seeds, leechers, completed, source, refused = 'served' }) => [
-    infoHash,
-    ...[seeds, leechers, completed].map(grouped),
-    source,
-    ...more(refused, printableLine(paths.get(infoHash) ?? '-'))
-  ])
+  const rows = swarms.map(
+    ({ infoHash, seeds, leechers, completed, source, refused = 'served' }) => [
+      infoHash,
+      ...[seeds, leechers, completed].map(grouped),
+      source,
+      ...more(refused, printableLine(paths.get(infoHash) ?? '-'))
+    ]
+  )
   return columns([[...SWARM_HEADS, ...more('policy', 'file')], ...rows])
 }
 
@@ -124,7 +131,8 @@ export function addPeers(parent: Command, terminal: Terminal): Command {
         const peers: PeersPage['peers'][number][] = []
         for await (const page of pagesAt<PeersPage>(options, `/swarms/${infoHash}/peers`))
           peers.push(...page.peers)
-        if (options.json) for (const peer of peers) terminal.out(JSON.stringify({ infoHash, ...peer }))
+        if (options.json)
+          for (const peer of peers) terminal.out(JSON.stringify({ infoHash, ...peer }))
         else
           terminal.out(
             `${infoHash} has ${plural(peers.length, 'peer')}${peers.length > 0 ? `\n${showPeers(peers)}` : ''}`
@@ -154,12 +162,19 @@ export function addAnnouncements(parent: Command, terminal: Terminal): Command {
     )
     .examples('halley tracker announcements')
     .action(async (options: NodeOptions) => {
-      const view = await request<AnnouncementsView>(options, { method: 'GET', path: '/announcements' })
+      const view = await request<AnnouncementsView>(options, {
+        method: 'GET',
+        path: '/announcements'
+      })
       if (options.json) return terminal.out(JSON.stringify(view))
       const minutes = [1, 5, 15, 60]
       const sumOfLast = (counts: readonly number[], length: number) =>
         counts.slice(-(length * 60_000) / view.intervalMs).reduce((sum, count) => sum + count, 0)
-      const groups = { protocol: view.protocols, 'IP version': view.ipVersions, client: view.clients }
+      const groups = {
+        protocol: view.protocols,
+        'IP version': view.ipVersions,
+        client: view.clients
+      }
       const rows = Object.entries(groups).flatMap(([group, series]) =>
         Object.entries(series).map(([name, counts], at) => [
           at === 0 ? group : '',

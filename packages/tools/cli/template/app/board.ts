@@ -11,7 +11,11 @@ export default class Board {
   notes: Note[] = []
 
   list() {
-    return this.notes.map(({ id, text, author }) => ({ id, text, isMine: author === comet.caller.user }))
+    return this.notes.map(({ id, text, author }) => ({
+      id,
+      text,
+      isMine: author === comet.caller.user
+    }))
   }
 
   post(text: string) {

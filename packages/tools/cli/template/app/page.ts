@@ -10,7 +10,10 @@ const user = await createUser(localStorage.secret)
 localStorage.secret = user.secret
 const client = createClient(options.jwt ? options : { ...options, user })
 
-const board = client.object<Board>('board', new URLSearchParams(location.search).get('board') || 'lobby')
+const board = client.object<Board>(
+  'board',
+  new URLSearchParams(location.search).get('board') || 'lobby'
+)
 
 const form = document.querySelector('form')!
 const input = document.querySelector('input')!

@@ -9,7 +9,9 @@ export default class Nearby extends Kademlia {
   swaps = 0
 
   override evict(newcomer: number) {
-    const slowest = this.bucket(newcomer).reduce((a, b) => (this.roundTrip(a) > this.roundTrip(b) ? a : b))
+    const slowest = this.bucket(newcomer).reduce((a, b) =>
+      this.roundTrip(a) > this.roundTrip(b) ? a : b
+    )
     if (this.roundTrip(newcomer) >= (1 - gain) * this.roundTrip(slowest)) return undefined
     this.swaps++
     return slowest

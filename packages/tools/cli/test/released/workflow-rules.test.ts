@@ -49,7 +49,10 @@ test('halley deploy needs the line, and halley undo brings back the version that
 test('halley deploy sends a node of 0.9.0 only a workflow that has the line', async (t) => {
   const node = await createNode({ n: 1, r: 1, w: 1 })
   const status = node.status.bind(node)
-  t.mock.method(node, 'status', () => ({ ...status(), programs: { ...status().programs, version: '0.9.0' } }))
+  t.mock.method(node, 'status', () => ({
+    ...status(),
+    programs: { ...status().programs, version: '0.9.0' }
+  }))
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
   t.after(() => gateway.stop().then(() => node.stop()))
   const folder = temporaryFolder(t)

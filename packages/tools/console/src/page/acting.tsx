@@ -63,8 +63,8 @@ export function ActAs() {
               </p>
             )}
             <p class="quiet">
-              Handlers see these as <code>caller.user</code> and <code>caller.claims</code>. To act as a user
-              on the real cluster, your token needs the scope “operate”.
+              Handlers see these as <code>caller.user</code> and <code>caller.claims</code>. To act
+              as a user on the real cluster, your token needs the scope “operate”.
             </p>
             <Submit>Apply</Submit>
           </Form>

@@ -24,10 +24,10 @@ export function Activity({ view }: { readonly view: ClassView }) {
         )}
         {silent.length > 0 && (
           <p class="quiet">
-            <span class="badge">partial</span> Some failures and calls may be missing, because these nodes did
-            not respond:
-            {silent.map((id) => [' ', <NodeName key={id} id={id} />])}. They are either down, or do not share
-            this data, as is usual on an open network.
+            <span class="badge">partial</span> Some failures and calls may be missing, because these
+            nodes did not respond:
+            {silent.map((id) => [' ', <NodeName key={id} id={id} />])}. They are either down, or do
+            not share this data, as is usual on an open network.
           </p>
         )}
       </Card>
@@ -54,7 +54,8 @@ function Failures({ view, failures }: { view: ClassView; failures: readonly Fail
             {isMixed && <span class="quiet"> and other messages</span>}
             <div class="quiet">
               <code>{printable(code)}</code> in {printable(source)}
-              {line !== undefined && `, at ${file === undefined ? 'line ' : `${printable(file)}:`}${line}`}
+              {line !== undefined &&
+                `, at ${file === undefined ? 'line ' : `${printable(file)}:`}${line}`}
             </div>
           </th>
           <td>

@@ -5,7 +5,8 @@ import type { ApiError } from './api.ts'
 /** Advice by error code. Backticks mark code, and an empty text means that the message suffices. */
 export type Advice = Readonly<Record<string, string>>
 
-const MAY_HAVE_WRITTEN = 'A change may still take effect, so look at the object before you repeat it.'
+const MAY_HAVE_WRITTEN =
+  'A change may still take effect, so look at the object before you repeat it.'
 const NODES_DOWN = `The Network section shows which nodes are down. ${MAY_HAVE_WRITTEN}`
 const OTHER_NODE = 'Use the console of another node.'
 const RESOLVE = 'The object’s page compares the concurrent versions, and says how to resolve them.'
@@ -22,7 +23,8 @@ const IN_CONSOLE: Advice = {
   CONFLICT: RESOLVE,
   CONNECTIONS_FULL: WAIT,
   CONTEXT_AHEAD: WAIT,
-  FOUNDER_UNREACHABLE: 'Start the nodes that are down, and try again. The Network section shows them.',
+  FOUNDER_UNREACHABLE:
+    'Start the nodes that are down, and try again. The Network section shows them.',
   HANDLER_THREW: 'Nothing was changed. Check what you sent, or correct the object’s code.',
   HEADERS_TOO_LARGE: 'Send a smaller payload.',
   INSTANCE_UNREACHABLE: 'Try again. The Network section shows which nodes are down.',

@@ -82,7 +82,8 @@ export async function ask(
   }).catch(unreachable)
   // A proxy whose node is down answers with its own error page, which is not JSON.
   const body = await response.json().catch(unreachable)
-  if (response.status >= 400) throw new ApiError(body.error, response.status < 500 && response.status !== 429)
+  if (response.status >= 400)
+    throw new ApiError(body.error, response.status < 500 && response.status !== 429)
   const at = Date.parse(response.headers.get('date') ?? '') || wallMs()
   return { body, context: response.headers.get('halley-context') ?? undefined, at }
 }
@@ -129,7 +130,10 @@ export function jsonOf(text: string): string {
     return text
   } catch (error) {
     if (!/^\s*["[{]/.test(text)) return JSON.stringify(text)
-    throw new ApiError({ code: 'JSON_INVALID', message: `this is not JSON: ${(error as Error).message}` })
+    throw new ApiError({
+      code: 'JSON_INVALID',
+      message: `this is not JSON: ${(error as Error).message}`
+    })
   }
 }
 
@@ -161,7 +165,12 @@ export interface Access {
 
 /** Finds the token's right by listing keys. That needs the highest right, and its error names the right that the token has. */
 export async function findAccess(): Promise<Access> {
-  const refusal = await refusalOf('/v1/keys?limit=1', 'RIGHT_MISSING', 'ADMIN_ONLY', 'TOKEN_INVALID')
+  const refusal = await refusalOf(
+    '/v1/keys?limit=1',
+    'RIGHT_MISSING',
+    'ADMIN_ONLY',
+    'TOKEN_INVALID'
+  )
   if (refusal === undefined) return { right: 'operate', isPublic: false }
   if (refusal.code === 'ADMIN_ONLY') return { right: 'write', isPublic: true }
   if (refusal.code === 'TOKEN_INVALID') return { right: undefined, isPublic: false }

@@ -31,7 +31,9 @@ export function drawChart(
     update(columns)
   }
   update(columns)
-  const resizing = new ResizeObserver(() => chart.setSize({ width: place.clientWidth, height: HEIGHT }))
+  const resizing = new ResizeObserver(() =>
+    chart.setSize({ width: place.clientWidth, height: HEIGHT })
+  )
   resizing.observe(place)
   SCHEME.addEventListener('change', redraw)
 

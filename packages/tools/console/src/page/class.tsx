@@ -54,7 +54,9 @@ export function ClassPage(props: Props) {
           ) : (
             <Card title="Rollout">
               <p>The class is at {summaryOf(view)}.</p>
-              <p class="quiet">To count its instances, you need a token with the scope “operate”.</p>
+              <p class="quiet">
+                To count its instances, you need a token with the scope “operate”.
+              </p>
             </Card>
           )}
           <Card title="Methods">
@@ -84,7 +86,8 @@ export function ClassPage(props: Props) {
 
 function ClassTitle({ view, access }: Props) {
   const kinds = view.isWorkflow ? ['workflow'] : ['class', ...(view.ordered ? ['ordered'] : [])]
-  const mayRollBack = may(access, 'operate') && view.versions.length > 1 && view.state !== 'removing'
+  const mayRollBack =
+    may(access, 'operate') && view.versions.length > 1 && view.state !== 'removing'
   return (
     <Title name={view.name} badges={kinds}>
       {mayRollBack && <Rollback view={view} />}
@@ -111,8 +114,8 @@ function WorkflowPage(props: Props) {
     <article>
       <ClassTitle {...props} />
       <p class="lead">
-        <code>{printable(`${view.name}(${parameters.join(', ')})`)}</code> is at {summaryOf(view)}. A run
-        keeps the version that it started with.
+        <code>{printable(`${view.name}(${parameters.join(', ')})`)}</code> is at {summaryOf(view)}.
+        A run keeps the version that it started with.
       </p>
       <Runs workflow={view.name} access={access} />
     </article>
@@ -133,13 +136,16 @@ function Rollout({ view }: { readonly view: ClassView }) {
     <Card title="Rollout" aside={<Button onClick={reload}>Count again</Button>}>
       <Problem error={error} />
       {previous !== undefined && <Progress status={previous} />}
-      {previous === undefined && error === undefined && <p class="quiet">Counting the instances…</p>}
+      {previous === undefined && error === undefined && (
+        <p class="quiet">Counting the instances…</p>
+      )}
     </Card>
   )
 }
 
 function Progress({ status }: { readonly status: ClassStatus }) {
-  const { versions, instances, outdated, percent, stable, state, failures, stalled, migrating } = status
+  const { versions, instances, outdated, percent, stable, state, failures, stalled, migrating } =
+    status
   const upgraded = versions.at(-1)?.instances ?? 0
   return (
     <>
@@ -150,9 +156,15 @@ function Progress({ status }: { readonly status: ClassStatus }) {
           <p role="status">
             Version {latestOf(status)} is on {grouped(upgraded)} of {plural(instances, 'instance')}
             {outdated > 0 && `, with ${grouped(outdated)} to upgrade`}.
-            {percent < 100 && ` The rollout covers ${percent} % of them; the others get version ${stable}.`}
+            {percent < 100 &&
+              ` The rollout covers ${percent} % of them; the others get version ${stable}.`}
           </p>
-          <meter min={0} max={upgraded + outdated} value={upgraded} aria-label="Upgraded instances" />
+          <meter
+            min={0}
+            max={upgraded + outdated}
+            value={upgraded}
+            aria-label="Upgraded instances"
+          />
         </>
       )}
       <Table heads={['Version', 'Code', 'Deployed', 'Instances']}>
@@ -166,7 +178,9 @@ function Progress({ status }: { readonly status: ClassStatus }) {
           </Row>
         ))}
       </Table>
-      {migrating && <p>Migrations are still unfinished in {plural(migrating.instances, 'instance')}.</p>}
+      {migrating && (
+        <p>Migrations are still unfinished in {plural(migrating.instances, 'instance')}.</p>
+      )}
       {stalled !== undefined && (
         <p class="problem">The upgrade of idle instances cannot finish yet: {printable(stalled)}</p>
       )}
@@ -207,7 +221,13 @@ function Rollback({ view }: Omit<Props, 'access'>) {
   }
   const earlier = view.versions.slice(0, -1).toReversed()
   return (
-    <RequestButton label="Roll back…" title="Roll back the class?" verb="Roll back" isDanger send={rollBack}>
+    <RequestButton
+      label="Roll back…"
+      title="Roll back the class?"
+      verb="Roll back"
+      isDanger
+      send={rollBack}
+    >
       <label>
         Return to the code of
         <select name="version">
@@ -256,7 +276,13 @@ function Instances({ view, access }: Props) {
 }
 
 /** One page of instances, and on request the pages after it. */
-function InstanceList({ view, query }: { readonly view: ClassView; readonly query: Record<string, string> }) {
+function InstanceList({
+  view,
+  query
+}: {
+  readonly view: ClassView
+  readonly query: Record<string, string>
+}) {
   const [max, setMax] = useState(LISTED)
   const { value, error } = useRead<InstancesPage>(
     `/v1/classes/${view.name}/instances?${new URLSearchParams(query)}`
@@ -268,7 +294,9 @@ function InstanceList({ view, query }: { readonly view: ClassView; readonly quer
   const isNextShown = next !== undefined && max >= instances.length + LISTED
   return (
     <>
-      {instances.length === 0 && query.next === undefined && <p class="quiet">No instances were found.</p>}
+      {instances.length === 0 && query.next === undefined && (
+        <p class="quiet">No instances were found.</p>
+      )}
       <ul class="keys instances">
         {sorted.slice(0, max).map(({ id, version }) => (
           <li key={id}>

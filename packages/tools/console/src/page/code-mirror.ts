@@ -77,10 +77,15 @@ const THEME = EditorView.theme({
   '.cm-gutters': { backgroundColor: 'var(--card)', color: 'var(--quiet)', border: 'none' },
   '.cm-activeLine, .cm-activeLineGutter': { backgroundColor: 'transparent' },
   '&.cm-focused .cm-activeLine': { backgroundColor: 'var(--hover)' },
-  '.cm-selectionBackground, &.cm-focused > .cm-scroller > .cm-selectionLayer .cm-selectionBackground': {
-    backgroundColor: 'var(--soft)'
+  '.cm-selectionBackground, &.cm-focused > .cm-scroller > .cm-selectionLayer .cm-selectionBackground':
+    {
+      backgroundColor: 'var(--soft)'
+    },
+  '.cm-tooltip': {
+    backgroundColor: 'var(--card)',
+    color: 'var(--text)',
+    border: '1px solid var(--line)'
   },
-  '.cm-tooltip': { backgroundColor: 'var(--card)', color: 'var(--text)', border: '1px solid var(--line)' },
   '.cm-tooltip-autocomplete ul li[aria-selected]': {
     backgroundColor: 'var(--accent)',
     color: 'var(--on-accent)'
@@ -149,7 +154,11 @@ function complete(context: CompletionContext) {
   const member = context.matchBefore(/\b(?:comet|caller)\.\w*/)
   if (member !== null) {
     const [object = ''] = member.text.split('.')
-    return { from: member.from + object.length + 1, options: MEMBERS[object] ?? [], validFor: /^\w*$/ }
+    return {
+      from: member.from + object.length + 1,
+      options: MEMBERS[object] ?? [],
+      validFor: /^\w*$/
+    }
   }
   const word = context.matchBefore(/(?<![.\w])\w+/)
   if (word === null && !context.explicit) return null

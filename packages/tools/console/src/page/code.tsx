@@ -7,7 +7,16 @@ import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import type { TrialAnswer, TrialRequest } from '../worker/messages.ts'
 import { acting } from './acting.tsx'
 import { IN_EDITOR } from './advice.ts'
-import { type Access, type ApiError, exportOf, type Json, may, objectPath, read, WITHHELD } from './api.ts'
+import {
+  type Access,
+  type ApiError,
+  exportOf,
+  type Json,
+  may,
+  objectPath,
+  read,
+  WITHHELD
+} from './api.ts'
 import { Button, Choice, Field, Form, OrderedBox, Submit } from './controls.tsx'
 import { inline } from './data.ts'
 import { showDeployDialog } from './deploy.tsx'
@@ -29,7 +38,11 @@ const sandbox = new WorkerClient<Omit<TrialRequest, 'id'>, TrialAnswer>(TRIALS)
 /** The node's limits. Empty if its status is not available, as at an address that serves only objects; trials then use the defaults. */
 let nodeLimits: Promise<Pick<TrialRequest, 'limits' | 'deployedLimits'>> | undefined
 
-async function runTrial(code: string, event: string, values: TrialRequest['values']): Promise<TrialAnswer> {
+async function runTrial(
+  code: string,
+  event: string,
+  values: TrialRequest['values']
+): Promise<TrialAnswer> {
   nodeLimits ??= read('/v1/status').then(
     ({ limits, deployedLimits }) => ({ limits, deployedLimits }),
     () => ({})
@@ -47,9 +60,17 @@ const EVENTS: Readonly<
     takes: ['incoming', 'Value to put'],
     without: 'the update is refused'
   },
-  put: { handler: 'onPut', takes: ['payload', 'Payload'], without: 'the object is stored as it is' },
+  put: {
+    handler: 'onPut',
+    takes: ['payload', 'Payload'],
+    without: 'the object is stored as it is'
+  },
   timer: { handler: 'onTimer', without: 'nothing happens' },
-  merge: { handler: 'onMerge', takes: ['siblings', 'Versions'], without: 'the versions are not merged' },
+  merge: {
+    handler: 'onMerge',
+    takes: ['siblings', 'Versions'],
+    without: 'the versions are not merged'
+  },
   delete: {
     handler: 'onDelete',
     takes: ['payload', 'Payload'],
@@ -62,7 +83,10 @@ const EVENTS: Readonly<
   }
 }
 
-const INPUT_EXAMPLES: Record<string, string> = { merge: '[{"n": 1}, {"n": 2}]', update: '{"add": 2}' }
+const INPUT_EXAMPLES: Record<string, string> = {
+  merge: '[{"n": 1}, {"n": 2}]',
+  update: '{"add": 2}'
+}
 
 const DECISIONS: Readonly<Record<string, string>> = {
   keep: 'The object accepts the request.',
@@ -145,7 +169,8 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
   const [trialError, setTrialError] = useState<TrialAnswer['error']>()
   const wrong = checked?.error ?? trialError
   const fault = wrong?.line === undefined ? undefined : { ...wrong, line: wrong.line }
-  const shownExample = EXAMPLES.find((example) => example.code === code && !isEdited(draft))?.name ?? ''
+  const shownExample =
+    EXAMPLES.find((example) => example.code === code && !isEdited(draft))?.name ?? ''
   return (
     <>
       <h1>Code</h1>
@@ -172,8 +197,16 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
                 ))}
               </select>
             </label>
-            <OrderedBox checked={ordered} onChange={(is) => change({ key: keyIn(is, bareKey(key)) })} />
-            <Deploy draft={draft} access={access} change={change} doesLoad={checked?.error === undefined} />
+            <OrderedBox
+              checked={ordered}
+              onChange={(is) => change({ key: keyIn(is, bareKey(key)) })}
+            />
+            <Deploy
+              draft={draft}
+              access={access}
+              change={change}
+              doesLoad={checked?.error === undefined}
+            />
           </header>
           <Editor
             text={code}
@@ -264,7 +297,11 @@ function Trials(props: {
     }
     const answer = await runTrial(code, event, values)
     onFailed(answer.error)
-    setLast({ event, answer, before: tried.state === undefined ? loaded?.state : JSON.parse(tried.state) })
+    setLast({
+      event,
+      answer,
+      before: tried.state === undefined ? loaded?.state : JSON.parse(tried.state)
+    })
     const outcome = answer.outcome as Json
     if (outcome === undefined || outcome.decision === 'refuse') return
     if (event === 'delete') setTried({})
@@ -272,7 +309,10 @@ function Trials(props: {
   }
   return (
     <div>
-      <Card title="Try it" aside={last !== undefined && <Button onClick={reset}>Start over</Button>}>
+      <Card
+        title="Try it"
+        aside={last !== undefined && <Button onClick={reset}>Start over</Button>}
+      >
         <Form class="stack" draft={`trial ${event}`} onSubmit={run}>
           <Choice
             legend="Event"
@@ -313,7 +353,9 @@ function Result({ run: { event, answer, before } }: { readonly run: Run }) {
       <Problem error={error as ApiError | undefined} advice={IN_EDITOR} />
       {outcome !== undefined && (
         <dl class="result">
-          {event !== 'get' && event !== 'timer' && <Fact term="Decision">{DECISIONS[outcome.decision]}</Fact>}
+          {event !== 'get' && event !== 'timer' && (
+            <Fact term="Decision">{DECISIONS[outcome.decision]}</Fact>
+          )}
           {outcome.reply !== undefined && valueFact('Answer', outcome.reply)}
           {changes.length > 0 && (
             <Fact term="Changed">
@@ -336,7 +378,15 @@ function Result({ run: { event, answer, before } }: { readonly run: Run }) {
       )}
       {answer.shares?.map(({ limit, used, allowed }) => {
         const show = limit === 'instructions' || limit === 'steps' ? grouped : bytes
-        return <Meter key={limit} label={LIMITS[limit] ?? limit} used={used} allowed={allowed} show={show} />
+        return (
+          <Meter
+            key={limit}
+            label={LIMITS[limit] ?? limit}
+            used={used}
+            allowed={allowed}
+            show={show}
+          />
+        )
       })}
     </Card>
   )
@@ -362,7 +412,12 @@ function Deploy(props: {
   if (!may(access, 'operate'))
     return <span class="quiet">To deploy, you need a token with the scope “operate”.</span>
   const deploy = () =>
-    showDeployDialog({ name: key, code, access, onDeployed: () => change({ saved: { key, code } }) })
+    showDeployDialog({
+      name: key,
+      code,
+      access,
+      onDeployed: () => change({ saved: { key, code } })
+    })
   const rename = (text: string) => change({ key: keyIn(isOrdered(key), text) })
   return (
     <Form class="row" onSubmit={deploy}>

@@ -35,7 +35,10 @@ export function Connections({ instance: { of, id } }: { readonly instance: Insta
           </figcaption>
           {(info ?? presence) !== undefined && (
             <Value
-              value={{ ...(info !== undefined && { info }), ...(presence !== undefined && { presence }) }}
+              value={{
+                ...(info !== undefined && { info }),
+                ...(presence !== undefined && { presence })
+              }}
               lines={LINES}
             />
           )}

@@ -10,7 +10,9 @@ function disabledIf(isDisabled: boolean | undefined) {
   return isDisabled && { 'aria-disabled': true, onClick: (event: Event) => event.preventDefault() }
 }
 
-type ButtonProps = ButtonHTMLAttributes<HTMLButtonElement> & { readonly disabled?: boolean | undefined }
+type ButtonProps = ButtonHTMLAttributes<HTMLButtonElement> & {
+  readonly disabled?: boolean | undefined
+}
 
 export function Button({ disabled, ...attributes }: ButtonProps) {
   return <button type="button" {...attributes} {...disabledIf(disabled)} />
@@ -52,11 +54,21 @@ interface InputProps {
 
 /** A line for keys, JSON and other text that is not prose. */
 export function Input({ onText, ...attributes }: InputProps) {
-  return <input spellcheck={false} onInput={(event) => onText?.(event.currentTarget.value)} {...attributes} />
+  return (
+    <input
+      spellcheck={false}
+      onInput={(event) => onText?.(event.currentTarget.value)}
+      {...attributes}
+    />
+  )
 }
 
 /** Narrows a list to the keys that begin with a text. */
-export function PrefixInput(props: { label: string; prefix: string; onText: (prefix: string) => void }) {
+export function PrefixInput(props: {
+  label: string
+  prefix: string
+  onText: (prefix: string) => void
+}) {
   return (
     <input
       type="search"
@@ -183,7 +195,8 @@ export function Form(props: {
   const form = useRef<HTMLFormElement>(null)
   useLayoutEffect(() => {
     const texts = draft === undefined ? undefined : readDraft<string[]>(draft)
-    for (const [at, field] of textFieldsOf(form.current).entries()) field.value = texts?.[at] ?? field.value
+    for (const [at, field] of textFieldsOf(form.current).entries())
+      field.value = texts?.[at] ?? field.value
   }, [draft])
   const keep = ({ target }: Event) => {
     const fields = textFieldsOf(form.current)
@@ -209,11 +222,19 @@ export function Form(props: {
 }
 
 function textFieldsOf(form: HTMLFormElement | null): HTMLInputElement[] {
-  return [...(form?.querySelectorAll<HTMLInputElement>('input[name]:not([type]), textarea[name]') ?? [])]
+  return [
+    ...(form?.querySelectorAll<HTMLInputElement>('input[name]:not([type]), textarea[name]') ?? [])
+  ]
 }
 
 /** A form that goes to the page of the instance or run whose id is entered. */
-export function OpenById({ placeholder, linkOf }: { placeholder: string; linkOf: (id: string) => string }) {
+export function OpenById({
+  placeholder,
+  linkOf
+}: {
+  placeholder: string
+  linkOf: (id: string) => string
+}) {
   return (
     <Form class="row" onSubmit={(form) => goTo(linkOf(String(form.get('id'))))}>
       <Input name="id" aria-label="Id" placeholder={placeholder} required autocomplete="off" />

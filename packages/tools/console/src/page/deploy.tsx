@@ -35,7 +35,10 @@ function DeployDialog({
   onClose
 }: Deploy & { readonly onClose: () => void }) {
   const post = (query: string, headers = {}) =>
-    ask('POST', asUser(objectPath(name, `/code${query}`)), { json: JSON.stringify({ code }), headers })
+    ask('POST', asUser(objectPath(name, `/code${query}`)), {
+      json: JSON.stringify({ code }),
+      headers
+    })
   const { value: plan, error } = useLoaded(async () => {
     const before = await inspect(name, access).catch(unlessMissing)
     return { before, state: (await post('?dryRun=true')).body.value }
@@ -67,7 +70,15 @@ function DeployDialog({
   )
 }
 
-function Effect({ name, code, before }: { name: string; code: string; before: Inspected | undefined }) {
+function Effect({
+  name,
+  code,
+  before
+}: {
+  name: string
+  code: string
+  before: Inspected | undefined
+}) {
   const key = <KeyName name={name} />
   if (before === undefined) return <p>This creates the object {key}. Its state will be:</p>
   const { versions } = before.inspection
@@ -77,13 +88,17 @@ function Effect({ name, code, before }: { name: string; code: string; before: In
   if (versions.length > 1)
     return (
       <p>
-        The object {key} has {versions.length} concurrent versions, and each gets this code. Its onMerge then
-        merges them, and what that leaves out is lost. Without one, they may stay in conflict. The latest
-        state will be:
+        The object {key} has {versions.length} concurrent versions, and each gets this code. Its
+        onMerge then merges them, and what that leaves out is lost. Without one, they may stay in
+        conflict. The latest state will be:
       </p>
     )
   if (!before.isActive)
-    return <p>The plain value under {key} becomes the state of this code, and then takes only updates:</p>
+    return (
+      <p>
+        The plain value under {key} becomes the state of this code, and then takes only updates:
+      </p>
+    )
   return <p>This replaces the code of the object {key}. It keeps its state, which will be:</p>
 }
 

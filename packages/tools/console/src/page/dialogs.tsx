@@ -77,7 +77,16 @@ export function RequestButton({ label, ...request }: RequestProps & { readonly l
 
 /** A dialog that sends a request when the user confirms. Its named fields are a draft until then. */
 export function RequestDialog(props: RequestProps & { readonly onClose: () => void }) {
-  const { title, verb, isDanger, isDisabled, closeLabel = 'Cancel', send, onCancel, onClose } = props
+  const {
+    title,
+    verb,
+    isDanger,
+    isDisabled,
+    closeLabel = 'Cancel',
+    send,
+    onCancel,
+    onClose
+  } = props
   const [draft] = useState(`${title} ${location.hash}`)
   const { result, error, isSending, ...request } = useRequest(async (form: FormData) => {
     const outcome = await send(form)
@@ -116,7 +125,10 @@ export function askToReplaceDraft(replacement: ComponentChildren, replace: () =>
       send={async () => replace()}
       onClose={close}
     >
-      <p>You have changed the draft in the editor. If {replacement} replaces it, your changes are lost.</p>
+      <p>
+        You have changed the draft in the editor. If {replacement} replaces it, your changes are
+        lost.
+      </p>
     </RequestDialog>
   ))
 }

@@ -20,7 +20,8 @@ export const MAX_DIFFERENCES = 50
 /** The first `max` places at which the values differ. @param values in their JSON forms */
 export function differences(values: readonly unknown[], max = MAX_DIFFERENCES): Difference[] {
   const found: Difference[] = []
-  for (const difference of compare(values.map(dataOf), '')) if (found.push(difference) === max) break
+  for (const difference of compare(values.map(dataOf), ''))
+    if (found.push(difference) === max) break
   return found
 }
 
@@ -37,20 +38,29 @@ function* compare(values: readonly unknown[], path: string): Generator<Differenc
     for (const name of new Set(values.flatMap(Object.keys)))
       yield* compare(
         values.map((value) => (Object.hasOwn(value, name) ? value[name] : undefined)),
-        /^[a-z_$][\w$]*$/i.test(name) ? `${path}${path && '.'}${name}` : `${path}[${JSON.stringify(name)}]`
+        /^[a-z_$][\w$]*$/i.test(name)
+          ? `${path}${path && '.'}${name}`
+          : `${path}[${JSON.stringify(name)}]`
       )
   } else if (values.every((value) => value instanceof Map)) {
-    const maps = values.map((map) => new Map(map.entries().map(([key, item]) => [inline(key), item])))
+    const maps = values.map(
+      (map) => new Map(map.entries().map(([key, item]) => [inline(key), item]))
+    )
     for (const key of keysOf(maps))
       yield* compare(
         maps.map((map) => map.get(key)),
         `${path}${path && '.'}get(${key})`
       )
   } else if (values.every((value) => value instanceof Set)) {
-    const sets = values.map((set) => new Map(set.values().map((element) => [inline(element), element])))
+    const sets = values.map(
+      (set) => new Map(set.values().map((element) => [inline(element), element]))
+    )
     for (const key of keysOf(sets))
       if (!sets.every((set) => set.has(key)))
-        yield { path: `an element${path && ` of ${path}`}`, values: sets.map((set) => set.get(key)) }
+        yield {
+          path: `an element${path && ` of ${path}`}`,
+          values: sets.map((set) => set.get(key))
+        }
   } else if (values.every((value) => typeof value === 'string')) {
     yield { path, values: excerpts(values) }
   } else if (new Set(values.map(inline)).size > 1) yield { path, values }
@@ -80,7 +90,9 @@ function unshared(lists: readonly (readonly unknown[])[]): Map<number, unknown>[
   const isInOrder = orders.every((order) => order === orders[0])
   return moved.map(
     (own, list) =>
-      new Map(own.filter((item) => !isInOrder || !isShared(item)).map(([at]) => [at, lists[list]?.[at]]))
+      new Map(
+        own.filter((item) => !isInOrder || !isShared(item)).map(([at]) => [at, lists[list]?.[at]])
+      )
   )
 }
 
@@ -91,6 +103,10 @@ function excerpts(texts: readonly string[]): string[] {
   let [start, end] = [0, 0]
   while (start < shortest && isCommon(start)) start++
   while (end < shortest - start && isCommon(-1 - end)) end++
-  const [head = 0, tail = 0] = [start, end].map((common) => (common > 2 * CONTEXT ? common - CONTEXT : 0))
-  return texts.map((text) => `${head ? '…' : ''}${text.slice(head, text.length - tail)}${tail ? '…' : ''}`)
+  const [head = 0, tail = 0] = [start, end].map((common) =>
+    common > 2 * CONTEXT ? common - CONTEXT : 0
+  )
+  return texts.map(
+    (text) => `${head ? '…' : ''}${text.slice(head, text.length - tail)}${tail ? '…' : ''}`
+  )
 }

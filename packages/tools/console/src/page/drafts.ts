@@ -9,7 +9,9 @@ const oversized = new Map<string, unknown>()
 
 export function readDraft<T>(name: string): T | undefined {
   return (
-    (oversized.get(name) as T) ?? JSON.parse(sessionStorage.getItem(PREFIX + name) ?? 'null') ?? undefined
+    (oversized.get(name) as T) ??
+    JSON.parse(sessionStorage.getItem(PREFIX + name) ?? 'null') ??
+    undefined
   )
 }
 

@@ -20,7 +20,12 @@ export function Editor({ text, version, label, onChange, fault }: EditorProps) {
   const given = useRef({ text, onChange })
   given.current = { text, onChange }
   const { place, widget: editor } = useWidget('editor', loadEditor, ({ createEditor }, element) => {
-    const made = createEditor(element, text, label, onChange && ((typed) => given.current.onChange?.(typed)))
+    const made = createEditor(
+      element,
+      text,
+      label,
+      onChange && ((typed) => given.current.onChange?.(typed))
+    )
     made.mark(fault)
     return made
   })

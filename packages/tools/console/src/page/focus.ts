@@ -9,7 +9,8 @@ export function keepFocusWithin(root: HTMLElement): void {
   root.addEventListener('focusin', ({ target }) => {
     const ancestors = ancestorsOf(target as HTMLElement)
     const inDialog = ancestors.filter(isInDialog)
-    trail = inDialog.length === 0 ? ancestors : [...inDialog, ...trail.filter((one) => !isInDialog(one))]
+    trail =
+      inDialog.length === 0 ? ancestors : [...inDialog, ...trail.filter((one) => !isInDialog(one))]
   })
   // A click on the background takes the focus away on purpose.
   addEventListener('pointerdown', () => {

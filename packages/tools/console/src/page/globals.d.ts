@@ -18,6 +18,10 @@ declare const EXAMPLES: readonly {
 }[]
 
 /** Functions of `comet`: from packages/ordered/aso. */
-declare const COMET: readonly { readonly name: string; readonly type: string; readonly about: string }[]
+declare const COMET: readonly {
+  readonly name: string
+  readonly type: string
+  readonly about: string
+}[]
 
 declare module '*.css'

@@ -2,7 +2,12 @@
 import type { GroupView } from 'halley'
 import { Card, NodeName, Row, WideTable } from './parts.tsx'
 
-const STATES = { serving: 'serving', forming: 'forming', electing: 'electing', lost: 'no majority' } as const
+const STATES = {
+  serving: 'serving',
+  forming: 'forming',
+  electing: 'electing',
+  lost: 'no majority'
+} as const
 
 export function Groups({ groups }: { readonly groups: readonly GroupView[] }) {
   const serving = groups.filter(({ state }) => state === 'serving').length

@@ -17,8 +17,11 @@ export function useRoute(): readonly [section: string, key: string, className?: 
     changed()
     return () => removeEventListener('hashchange', changed)
   }, [])
-  const [, section = '', kind, rest = ''] = /^#(\w*)(?:\.(ordered|class)(?=\/.))?\/?(.*)$/s.exec(hash) ?? []
-  return kind === 'class' ? [section, '', decoded(rest)] : [section, keyIn(kind === 'ordered', decoded(rest))]
+  const [, section = '', kind, rest = ''] =
+    /^#(\w*)(?:\.(ordered|class)(?=\/.))?\/?(.*)$/s.exec(hash) ?? []
+  return kind === 'class'
+    ? [section, '', decoded(rest)]
+    : [section, keyIn(kind === 'ordered', decoded(rest))]
 }
 
 function decoded(text: string): string {
@@ -84,7 +87,8 @@ let onStaleChange = (): void => {}
 /** When the oldest stale value on the page was loaded. Undefined if all is current. For one component only. */
 export function useStaleSince(): number | undefined {
   const [since, setSince] = useState<number>()
-  onStaleChange = () => setSince(staleValues.size === 0 ? undefined : Math.min(...staleValues.values()))
+  onStaleChange = () =>
+    setSince(staleValues.size === 0 ? undefined : Math.min(...staleValues.values()))
   return since
 }
 
@@ -164,7 +168,8 @@ export function useLoaded<T>(
     if (intervalMs === undefined) return
     // A slow node is not asked again before it has answered.
     const again = () => {
-      if (!document.hidden && inFlight.current === 0 && steadyMs() >= pauseUntil.current) void reload()
+      if (!document.hidden && inFlight.current === 0 && steadyMs() >= pauseUntil.current)
+        void reload()
     }
     const timer = setInterval(again, intervalMs)
     document.addEventListener('visibilitychange', again)
@@ -233,7 +238,10 @@ export function useWidget<Module, Widget extends { destroy(): void }>(
         // The component may be gone by now.
         if (place.current !== null) widget.current = latest.current(module, place.current)
       },
-      () => place.current?.replaceChildren(`The ${what} could not be loaded. Reload the page to try again.`)
+      () =>
+        place.current?.replaceChildren(
+          `The ${what} could not be loaded. Reload the page to try again.`
+        )
     )
     return () => widget.current?.destroy()
   }, [])

@@ -50,7 +50,9 @@ export function Indexes(props: Props) {
         <Problem error={error} />
         <WideTable heads={['Index', 'Key', 'State', 'Entries', 'Size']}>{all.map(row)}</WideTable>
         {unseen !== undefined && (
-          <PartialView lacks={`the entries of ${plural(unseen, 'group')}, so it cannot run queries`} />
+          <PartialView
+            lacks={`the entries of ${plural(unseen, 'group')}, so it cannot run queries`}
+          />
         )}
         {index !== undefined && (
           <>
@@ -75,18 +77,29 @@ export function Indexes(props: Props) {
 function Entries({ className, linkTo, index }: Props & { readonly index: Index }) {
   const { key, with: carried = [] } = index.definition
   // `sent` counts the queries, to reload on each.
-  const [query, setQuery] = useState({ form: new FormData(), cursors: [] as readonly string[], sent: 0 })
+  const [query, setQuery] = useState({
+    form: new FormData(),
+    cursors: [] as readonly string[],
+    sent: 0
+  })
   const { form, cursors, sent } = query
   const after = cursors.at(-1)
   const { value: page, error } = useLoaded(async () => {
-    const range = { where: whereOf(index, form), reverse: String(form.has('reverse')), limit: String(PAGE) }
+    const range = {
+      where: whereOf(index, form),
+      reverse: String(form.has('reverse')),
+      limit: String(PAGE)
+    }
     const parameters = new URLSearchParams({ ...range, ...(after !== undefined && { after }) })
     return read(`/v1/indexes/${className}/${index.name}?${parameters}`)
   }, [sent, after])
   const fields = [...new Set([...key, ...carried])]
   return (
     <>
-      <Form class="row arguments" onSubmit={(form) => setQuery({ form, cursors: [], sent: sent + 1 })}>
+      <Form
+        class="row arguments"
+        onSubmit={(form) => setQuery({ form, cursors: [], sent: sent + 1 })}
+      >
         {key.map((field) => (
           <Field key={field} name="part" label={<CodeName text={field} />} placeholder="Any" />
         ))}
@@ -131,7 +144,11 @@ function Entries({ className, linkTo, index }: Props & { readonly index: Index }
         </WideTable>
       )}
       <div class="row end">
-        <Pager cursors={cursors} next={page?.next} onTurn={(cursors) => setQuery({ ...query, cursors })} />
+        <Pager
+          cursors={cursors}
+          next={page?.next}
+          onTurn={(cursors) => setQuery({ ...query, cursors })}
+        />
       </div>
     </>
   )

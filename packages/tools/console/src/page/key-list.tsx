@@ -20,7 +20,10 @@ export function ClassList(props: {
     <ul class="keys" aria-label="Classes">
       {props.classes.map((view) => (
         <li key={view.name}>
-          <a href={linkToClass(view.name)} aria-current={view.name === props.chosen ? 'page' : undefined}>
+          <a
+            href={linkToClass(view.name)}
+            aria-current={view.name === props.chosen ? 'page' : undefined}
+          >
             <Name text={view.name} />
             <span class="badge">{view.isWorkflow ? 'workflow' : 'class'}</span>
             <small>{summaryOf(view)}</small>
@@ -38,7 +41,11 @@ function useEntries(isOrdered: boolean, prefix: string, pages: number) {
   const load = () => listEntries(readPage, prefix, pages)
   const { previous, error } = useLoaded(load, [prefix, pages], REFRESH_MS, COSTLY)
   // While the user types, the list stays until the next one has loaded.
-  return { ...previous, entries: previous?.entries.map((entry) => ({ ...entry, isOrdered })), error }
+  return {
+    ...previous,
+    entries: previous?.entries.map((entry) => ({ ...entry, isOrdered })),
+    error
+  }
 }
 
 export function KeyList(props: {
@@ -54,7 +61,8 @@ export function KeyList(props: {
   // The instances of a class would form the group `CLASS/`, but the class has an entry of its own.
   const entries = [...(plain.entries ?? []), ...(ordered.entries ?? [])]
     .filter(
-      ({ name, isOrdered }) => !classes.some((one) => `${one.name}/` === name && one.ordered === isOrdered)
+      ({ name, isOrdered }) =>
+        !classes.some((one) => `${one.name}/` === name && one.ordered === isOrdered)
     )
     .sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name))
   const hasMore = plain.hasMore || ordered.hasMore
@@ -103,7 +111,10 @@ export function KeyList(props: {
 
 function KeyLink({ listed, chosen }: { readonly listed: Entry['first']; readonly chosen: string }) {
   return (
-    <a href={linkTo('objects', listed.key)} aria-current={listed.key === chosen ? 'page' : undefined}>
+    <a
+      href={linkTo('objects', listed.key)}
+      aria-current={listed.key === chosen ? 'page' : undefined}
+    >
       <KeyName name={listed.key} />
       {isInternal(listed.key) && <span class="badge">internal</span>}
       {listed.codeHash !== undefined && <span class="badge">active</span>}

@@ -60,7 +60,11 @@ export async function listEntries(
     if (after === undefined) break
     // If the response ended inside a group, skip the rest of that group.
     const group = entries.get(groupOf(after) ?? '')
-    if (group === undefined || group.name.length > SKIPPABLE_LENGTH || after.startsWith(group.name + LAST))
+    if (
+      group === undefined ||
+      group.name.length > SKIPPABLE_LENGTH ||
+      after.startsWith(group.name + LAST)
+    )
       continue
     entries.set(group.name, { ...group, isCut: true })
     after = group.name + LAST

@@ -84,8 +84,8 @@ function Console() {
       </header>
       {staleSince !== undefined && (
         <p class="problem out-of-date" role="alert">
-          {isSilent ? 'The node is not responding, so this page is' : 'Part of this page is'} out of date.
-          Last update: {new Date(staleSince).toLocaleTimeString()}.
+          {isSilent ? 'The node is not responding, so this page is' : 'Part of this page is'} out of
+          date. Last update: {new Date(staleSince).toLocaleTimeString()}.
         </p>
       )}
       <main class={staleSince === undefined ? undefined : 'stale'}>
@@ -97,7 +97,13 @@ function Console() {
 }
 
 /** Whether the node that serves the page still answers. */
-function NodeState({ id = '', isSilent }: { readonly id: string | undefined; readonly isSilent: boolean }) {
+function NodeState({
+  id = '',
+  isSilent
+}: {
+  readonly id: string | undefined
+  readonly isSilent: boolean
+}) {
   return (
     <span class={isSilent ? 'state down' : 'state'} role="status" title={id}>
       {isSilent ? 'The node is not responding' : shortId(id)}
@@ -129,8 +135,9 @@ function TokenForm({ reload }: { readonly reload: () => Promise<void> }) {
         )}
         <Submit>Continue</Submit>
         <p class="quiet">
-          Tokens are listed in the node’s <code>--tokens</code> file. A token with the scope “operate” gives
-          access to the whole console. The console forgets the token when you close this tab.
+          Tokens are listed in the node’s <code>--tokens</code> file. A token with the scope
+          “operate” gives access to the whole console. The console forgets the token when you close
+          this tab.
         </p>
       </Form>
     </main>

@@ -30,11 +30,24 @@ export function Methods(props: { readonly instance: Instance }) {
   return (
     <Card title="Methods">
       <Form class="stack" draft={`call ${of.name}/${id} ${method.name}`} onSubmit={call.send}>
-        <Choice legend="Method" names={names} chosen={method.name} disabled={isSending} onChoose={choose} />
+        <Choice
+          legend="Method"
+          names={names}
+          chosen={method.name}
+          disabled={isSending}
+          onChoose={choose}
+        />
         <div class="row arguments" key={method.name}>
           {method.parameters.map((parameter) => {
             const label = <CodeName text={parameter.replace(/\s+/g, ' ')} />
-            return <Field key={parameter} name="argument" label={label} placeholder="JSON or plain text" />
+            return (
+              <Field
+                key={parameter}
+                name="argument"
+                label={label}
+                placeholder="JSON or plain text"
+              />
+            )
           })}
           <Submit disabled={isSending}>Call</Submit>
         </div>
@@ -64,7 +77,8 @@ function argumentsOf(parameters: readonly string[], typed: readonly string[]): s
     const parameter = parameters[at] ?? ''
     if (parameter.startsWith('...')) return jsonOf(`[${text}]`).slice(1, -1)
     // A parameter that is declared as text gets `12` as text.
-    if (/^[\w$]+\??: string( =|$)/.test(parameter) && !text.startsWith('"')) return JSON.stringify(text)
+    if (/^[\w$]+\??: string( =|$)/.test(parameter) && !text.startsWith('"'))
+      return JSON.stringify(text)
     return text === '' ? 'null' : jsonOf(text)
   })
   return `[${given.join()}]`

@@ -14,7 +14,8 @@ interface ChartSpec {
   readonly lines: Readonly<Record<string, string>>
 }
 
-const short = (figure: number) => (figure < 10 ? String(Number(figure.toPrecision(2))) : grouped(figure))
+const short = (figure: number) =>
+  figure < 10 ? String(Number(figure.toPrecision(2))) : grouped(figure)
 const rate = (figure: number) => `${short(figure)}/s`
 const percent = (figure: number) => `${short(100 * figure)} %`
 const millis = (figure: number) => `${short(figure)} ms`
@@ -40,7 +41,9 @@ export function Metrics() {
       <h1>This node’s metrics for the last hour</h1>
       <Problem error={error} />
       {value !== undefined && count < 2 && (
-        <p class="empty">The node has just started. The first samples will appear in half a minute.</p>
+        <p class="empty">
+          The node has just started. The first samples will appear in half a minute.
+        </p>
       )}
       {value !== undefined && count >= 2 && (
         <div class="charts">

@@ -100,8 +100,8 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
         <Card title="Key space">
           <Drawing drawn={drawKeySpace(space)} />
           <p class="quiet legend">
-            <i class="dot filled" /> holds a copy <i class="dot" /> another node <i class="dot sick" /> sick{' '}
-            <i class="dot down" /> down
+            <i class="dot filled" /> holds a copy <i class="dot" /> another node{' '}
+            <i class="dot sick" /> sick <i class="dot down" /> down
           </p>
         </Card>
         <div>
@@ -161,7 +161,10 @@ function KeyForm({ name, chosen }: { readonly name: string; readonly chosen: str
         value={bareKey(shown)}
         onText={(text) => setTyped(keyIn(isOrdered(shown), text))}
       />
-      <OrderedBox checked={isOrdered(shown)} onChange={(is) => setTyped(keyIn(is, bareKey(shown)))} />
+      <OrderedBox
+        checked={isOrdered(shown)}
+        onChange={(is) => setTyped(keyIn(is, bareKey(shown)))}
+      />
       <button type="submit">Show</button>
     </Form>
   )
@@ -220,7 +223,8 @@ async function loadNodes(): Promise<NetworkState> {
 /** The member with what the health says of it, so that the table agrees with the banner. */
 function withHealth(member: Member, health: Loaded<HealthView | undefined>): Member {
   // A node whose disk hangs is taken for down whenever a write times out, but it is still connected.
-  const ailment = member.isUp || member.connected ? ailmentOf(member.id, health.previous) : undefined
+  const ailment =
+    member.isUp || member.connected ? ailmentOf(member.id, health.previous) : undefined
   if (ailment !== undefined) return { ...member, isUp: true, ailment }
   const missed = health.value?.problems.find(({ kind }) => kind === 'node-down')
   return missed?.nodes.includes(member.id) ? { ...member, isUp: false } : member
@@ -237,7 +241,9 @@ function hopsOf(
   holders: readonly string[]
 ): NonNullable<KeySpace['hops']> {
   const first = self === coordinator ? [] : [{ from: self, to: coordinator }]
-  const rest = holders.filter((holder) => holder !== coordinator).map((to) => ({ from: coordinator, to }))
+  const rest = holders
+    .filter((holder) => holder !== coordinator)
+    .map((to) => ({ from: coordinator, to }))
   return [...first, ...rest]
 }
 
@@ -254,7 +260,9 @@ function Health(
   if (isStale)
     return (
       <section class="health" aria-label="Health">
-        <p class="sentence">The health of the cluster is unknown, because this node does not report it.</p>
+        <p class="sentence">
+          The health of the cluster is unknown, because this node does not report it.
+        </p>
         <p>Do not stop any node until you have checked the console of another node.</p>
       </section>
     )
@@ -282,8 +290,8 @@ function Health(
         <p key={notice}>{capital(printable(notice))}.</p>
       ))}
       <p class="quiet">
-        The cluster has {plural(members.filter(({ isUp }) => isUp).length, 'running node')}, and by default
-        keeps {quorum.n === 1 ? 'one copy' : `${quorum.n} copies`} of each object.{' '}
+        The cluster has {plural(members.filter(({ isUp }) => isUp).length, 'running node')}, and by
+        default keeps {quorum.n === 1 ? 'one copy' : `${quorum.n} copies`} of each object.{' '}
         {beforeStop.length === 0
           ? 'One node may be stopped safely now.'
           : `Do not stop a node now${againstStop.length === 0 ? '' : `: ${withShortIds(againstStop.join('; '))}`}.`}
@@ -306,7 +314,8 @@ function RequestRoute(props: TracedLookup & { readonly status: Json; readonly na
       </li>
       {coordinator !== self && (
         <li>
-          This node forwarded the request to <NodeName id={coordinator} />, which coordinates the object.
+          This node forwarded the request to <NodeName id={coordinator} />, which coordinates the
+          object.
         </li>
       )}
       <li>
@@ -324,13 +333,17 @@ function RequestRoute(props: TracedLookup & { readonly status: Json; readonly na
 /** How many of its Raft groups the node leads: `leads 2 of 5`. */
 function seatsOf(id: string, groups: readonly GroupView[]): string {
   const own = groups.filter(({ members }) => members.some(({ node }) => node === id))
-  return own.length === 0 ? '' : `leads ${own.filter(({ leader }) => leader === id).length} of ${own.length}`
+  return own.length === 0
+    ? ''
+    : `leads ${own.filter(({ leader }) => leader === id).length} of ${own.length}`
 }
 
 /** The first address. It unfolds to all of them, in the form that `--bootstrap` takes. */
 function Addresses({ id, addresses }: Pick<Member, 'id' | 'addresses'>) {
   const suffix = `/p2p/${id}`
-  const bare = addresses.map((one) => printable(one.endsWith(suffix) ? one.slice(0, -suffix.length) : one))
+  const bare = addresses.map((one) =>
+    printable(one.endsWith(suffix) ? one.slice(0, -suffix.length) : one)
+  )
   if (bare[0] === undefined) return <p class="quiet">no known address</p>
   return (
     <details class="addresses">
@@ -359,23 +372,27 @@ function Nodes(props: {
   return (
     <Card title={plural(members.length, 'node')}>
       <WideTable heads={heads}>
-        {members.slice(0, LISTED).map(({ id, isUp, ailment, rttMs, version, relayed, addresses }) => (
-          <tr key={id}>
-            <th scope="row">
-              <NodeName id={id} self={self} />
-              <Addresses id={id} addresses={addresses} />
-            </th>
-            {ailment === undefined ? (
-              <td class={isUp ? '' : 'down'}>{isUp ? (relayed ? 'up, by relay' : 'up') : 'down'}</td>
-            ) : (
-              <td class="sick">sick: {ailment}</td>
-            )}
-            <td>{rttMs === undefined ? '' : `${rttMs.toFixed(1)} ms`}</td>
-            <td>{version}</td>
-            <td>{holders.includes(id) && 'yes'}</td>
-            {groups.length > 0 && <td>{seatsOf(id, groups)}</td>}
-          </tr>
-        ))}
+        {members
+          .slice(0, LISTED)
+          .map(({ id, isUp, ailment, rttMs, version, relayed, addresses }) => (
+            <tr key={id}>
+              <th scope="row">
+                <NodeName id={id} self={self} />
+                <Addresses id={id} addresses={addresses} />
+              </th>
+              {ailment === undefined ? (
+                <td class={isUp ? '' : 'down'}>
+                  {isUp ? (relayed ? 'up, by relay' : 'up') : 'down'}
+                </td>
+              ) : (
+                <td class="sick">sick: {ailment}</td>
+              )}
+              <td>{rttMs === undefined ? '' : `${rttMs.toFixed(1)} ms`}</td>
+              <td>{version}</td>
+              <td>{holders.includes(id) && 'yes'}</td>
+              {groups.length > 0 && <td>{seatsOf(id, groups)}</td>}
+            </tr>
+          ))}
       </WideTable>
       {members.length > LISTED && (
         <p class="quiet">

@@ -48,7 +48,9 @@ export async function inspect(name: string, access: Access): Promise<Inspected> 
   // cluster that has none.
   if (isOrdered(name) && may(access, 'operate') && (await exportOf(name)) === undefined)
     throw new ApiError(NO_OBJECT)
-  const { body, context, at } = await ask('GET', objectPath(name, '/inspect'), { timeoutMs: READ_TIMEOUT_MS })
+  const { body, context, at } = await ask('GET', objectPath(name, '/inspect'), {
+    timeoutMs: READ_TIMEOUT_MS
+  })
   const all: readonly Json[] = body.versions
   const live = all.filter(({ kind, expiresAt = Infinity }) => kind === 'value' && expiresAt > at)
   if (live.length === 0) throw new ApiError(NO_OBJECT)
@@ -67,7 +69,8 @@ export async function inspect(name: string, access: Access): Promise<Inspected> 
 export async function loadObject(name: string, access: Access): Promise<ObjectState> {
   const inspected = await inspect(name, access)
   const exported = may(access, 'operate') ? await exportOf(name) : undefined
-  if (exported !== undefined && exported !== WITHHELD) return { ...inspected, versions: versionsOf(exported) }
+  if (exported !== undefined && exported !== WITHHELD)
+    return { ...inspected, versions: versionsOf(exported) }
   if (inspected.handlers.includes('onGet')) return { ...inspected, versions: undefined }
   const body = await read(objectPath(name))
   return { ...inspected, versions: body.siblings ?? [body] }

@@ -56,7 +56,8 @@ export function ObjectView(props: {
   const code = shown?.versions?.at(-1)?.code
   const version = STUB.exec(code ?? '')?.[1]
   // Another object may have taken the key of an instance.
-  const isOther = shown !== undefined && (code === undefined ? !shown.isActive : version === undefined)
+  const isOther =
+    shown !== undefined && (code === undefined ? !shown.isActive : version === undefined)
   const instance = isOther ? undefined : props.instance
   if (isMissing && instance === undefined) return <Missing name={name} access={access} />
   if (shown === undefined && !isMissing) return <Loading error={error} />
@@ -64,7 +65,9 @@ export function ObjectView(props: {
   return (
     <article>
       <Title name={bareKey(name)} badges={badgesOf(name)}>
-        {shown !== undefined && <Actions {...part} shown={shown} isInstance={instance !== undefined} />}
+        {shown !== undefined && (
+          <Actions {...part} shown={shown} isInstance={instance !== undefined} />
+        )}
       </Title>
       {!isMissing && <Problem error={error} />}
       {isInternal(name) && <InternalNote name={name} />}
@@ -81,10 +84,13 @@ export function ObjectView(props: {
       <div class="columns">
         <div>
           {instance !== undefined && may(access, 'write') && <Methods instance={instance} />}
-          {instance !== undefined && isOrdered(name) && shown !== undefined && may(access, 'operate') && (
-            <Connections instance={instance} />
+          {instance !== undefined &&
+            isOrdered(name) &&
+            shown !== undefined &&
+            may(access, 'operate') && <Connections instance={instance} />}
+          {shown !== undefined && (
+            <Contents {...part} shown={shown} isInstance={instance !== undefined} />
           )}
-          {shown !== undefined && <Contents {...part} shown={shown} isInstance={instance !== undefined} />}
         </div>
         <div>{shown !== undefined && <Details {...part} shown={shown} />}</div>
       </div>
@@ -102,8 +108,8 @@ function InternalNote({ name }: { readonly name: string }) {
       Halley maintains this <strong>internal object</strong> for{' '}
       {isOfTrackers(name) ? (
         <>
-          the BitTorrent trackers. It may hold secrets, so only operators can read it. To change it, use{' '}
-          <code>halley tracker</code>.
+          the BitTorrent trackers. It may hold secrets, so only operators can read it. To change it,
+          use <code>halley tracker</code>.
         </>
       ) : (
         'the members of a topic.'
@@ -119,7 +125,12 @@ interface ShownPart extends Part {
   readonly shown: ObjectState
 }
 
-function Contents({ name, access, shown, isInstance }: ShownPart & { readonly isInstance: boolean }) {
+function Contents({
+  name,
+  access,
+  shown,
+  isInstance
+}: ShownPart & { readonly isInstance: boolean }) {
   const { versions, isActive, handlers } = shown
   return (
     <>
@@ -138,13 +149,22 @@ function Contents({ name, access, shown, isInstance }: ShownPart & { readonly is
           )}
         </Card>
       ) : (
-        <Versions name={name} shown={shown} versions={versions} access={access} isInstance={isInstance} />
+        <Versions
+          name={name}
+          shown={shown}
+          versions={versions}
+          access={access}
+          isInstance={isInstance}
+        />
       )}
       {shown.inspection.versions[0].rows !== undefined && may(access, 'operate') && (
         <Rows key={name} name={name} revision={shown.inspection.revision} />
       )}
       {!isInstance && versions?.at(-1)?.code !== undefined && (
-        <Card title="Code" aside={!isInternal(name) && <a href={linkTo('code', name)}>Edit and try</a>}>
+        <Card
+          title="Code"
+          aside={!isInternal(name) && <a href={linkTo('code', name)}>Edit and try</a>}
+        >
           <Editor text={versions.at(-1)?.code?.trimEnd() ?? ''} label="Code of the object" />
         </Card>
       )}
@@ -163,7 +183,9 @@ function Details({ name, access, shown: { inspection, isActive } }: ShownPart) {
           <p>
             It needs attention: {cause}. {remedy}.
           </p>
-          {kind !== 'siblings' && <p class="quiet">{printable([code, message ?? []].flat().join(': '))}</p>}
+          {kind !== 'siblings' && (
+            <p class="quiet">{printable([code, message ?? []].flat().join(': '))}</p>
+          )}
         </Card>
       ))}
       <Copies inspection={inspection} name={name} access={access} />
@@ -189,7 +211,11 @@ function Details({ name, access, shown: { inspection, isActive } }: ShownPart) {
 }
 
 /** Loads the object again when it changes, by polling or by a watch. @param isPolled undefined until the object is known; it then does neither */
-function useChanges(name: string, isPolled: boolean | undefined, reload: () => Promise<void>): void {
+function useChanges(
+  name: string,
+  isPolled: boolean | undefined,
+  reload: () => Promise<void>
+): void {
   useEffect(() => {
     if (isPolled === undefined) return
     if (isPolled) {
@@ -292,7 +318,9 @@ function Get({ name, handlers }: { readonly name: string; readonly handlers: rea
     error,
     isSending,
     send
-  } = useRequest((form: FormData) => read(asUser(withPayload(objectPath(name), String(form.get('payload'))))))
+  } = useRequest((form: FormData) =>
+    read(asUser(withPayload(objectPath(name), String(form.get('payload')))))
+  )
   return (
     <Card title="What clients get">
       <Form class="row" draft={`get ${name}`} onSubmit={send}>
@@ -308,7 +336,8 @@ function Get({ name, handlers }: { readonly name: string; readonly handlers: rea
         <Problem error={error} />
         {body?.error && (
           <p class="problem" role="alert">
-            The versions conflict, so clients get these siblings, and no one value. <code>CONFLICT</code>
+            The versions conflict, so clients get these siblings, and no one value.{' '}
+            <code>CONFLICT</code>
           </p>
         )}
         {body !== undefined &&
@@ -318,7 +347,8 @@ function Get({ name, handlers }: { readonly name: string; readonly handlers: rea
         {body !== undefined && (
           <p class="quiet">
             {handlers.includes('onGet') ? 'The onGet handler ran' : 'The get ran'} on node{' '}
-            <NodeName id={body.coordinator} />, and used {grouped(body.usage.instructions)} instructions.
+            <NodeName id={body.coordinator} />, and used {grouped(body.usage.instructions)}{' '}
+            instructions.
           </p>
         )}
       </div>
@@ -381,7 +411,9 @@ interface Change {
 
 /** How the state has changed since the page was opened. */
 function History({ versions }: { readonly versions: readonly Version[] | undefined }) {
-  const [{ changes }, setSeen] = useState<{ state?: unknown; changes: readonly Change[] }>({ changes: [] })
+  const [{ changes }, setSeen] = useState<{ state?: unknown; changes: readonly Change[] }>({
+    changes: []
+  })
   useEffect(() => {
     if (versions === undefined) return
     const state = versions.at(-1)?.value
@@ -394,7 +426,9 @@ function History({ versions }: { readonly versions: readonly Version[] | undefin
   if (versions === undefined) return null
   return (
     <Card title="Changes">
-      {changes.length === 0 && <p class="quiet">The object has not changed since you opened this page.</p>}
+      {changes.length === 0 && (
+        <p class="quiet">The object has not changed since you opened this page.</p>
+      )}
       <ol class="changes" aria-live="polite">
         {changes.map(({ at, found }) => (
           <li key={at.getTime()}>
@@ -469,7 +503,12 @@ function Budgets({ spent }: { readonly spent: Json }) {
         <p class="quiet">Deployed code is exempt from the CPU and traffic budgets.</p>
       ) : (
         <>
-          <Meter label="CPU, last minute" used={cpuMicros.spent} allowed={cpuMicros.allowed} show={seconds} />
+          <Meter
+            label="CPU, last minute"
+            used={cpuMicros.spent}
+            allowed={cpuMicros.allowed}
+            show={seconds}
+          />
           <Meter label="Sent, last minute" used={sent.spent} allowed={sent.allowed} show={bytes} />
         </>
       )}
@@ -478,7 +517,12 @@ function Budgets({ spent }: { readonly spent: Json }) {
         used={operations.allowed - operations.left}
         allowed={operations.allowed}
       />
-      <Meter label="Owner’s storage" used={storage.ownerBytes} allowed={storage.allowed} show={bytes} />
+      <Meter
+        label="Owner’s storage"
+        used={storage.ownerBytes}
+        allowed={storage.allowed}
+        show={bytes}
+      />
     </Card>
   )
 }

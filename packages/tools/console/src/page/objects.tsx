@@ -81,7 +81,8 @@ export function Objects(props: {
 /** The introduction, which suggests one of this node's active objects to start with. */
 function Welcome({ access }: { readonly access: Access }) {
   const { value } = useLoaded(
-    async (): Promise<readonly ListedKey[]> => (may(access, 'operate') ? (await read('/v1/keys')).keys : []),
+    async (): Promise<readonly ListedKey[]> =>
+      may(access, 'operate') ? (await read('/v1/keys')).keys : [],
     [access.right],
     REFRESH_MS,
     COSTLY
@@ -119,11 +120,12 @@ function Share({ access }: { readonly access: Access }) {
   const { value } = useLoaded(findShare, [access.right], 6 * REFRESH_MS)
   if (value === undefined) return null
   const percent = Math.round(100 * value)
-  if (percent >= 100) return <p class="quiet">This node has copies of all always-writable objects.</p>
+  if (percent >= 100)
+    return <p class="quiet">This node has copies of all always-writable objects.</p>
   return (
     <p class="quiet">
-      This node has copies of about {percent || 'less than 1'} % of the always-writable objects, and lists
-      only those. To open any other object, enter its key: <OpenKey />
+      This node has copies of about {percent || 'less than 1'} % of the always-writable objects, and
+      lists only those. To open any other object, enter its key: <OpenKey />
     </p>
   )
 }

@@ -18,8 +18,8 @@ function Sends({ title, sends }: { readonly title: string; readonly sends: reado
     <Card title={title}>
       {sends.map(({ id, kind, to, method, sentAt, attempts, isAnswered, error }) => (
         <p key={id} title={id}>
-          {isAnswered ? `onAnswer of the ${kind}` : kind} <Name text={method} /> to <Name text={to} />, sent{' '}
-          {relative(sentAt)}
+          {isAnswered ? `onAnswer of the ${kind}` : kind} <Name text={method} /> to{' '}
+          <Name text={to} />, sent {relative(sentAt)}
           {error !== undefined && (
             <span class="quiet">
               . Attempt {grouped(attempts)}: <Name text={`${error.code}: ${error.message}`} />

@@ -1,7 +1,13 @@
 // The components with which the console's sections show data. Those that take input are in controls.tsx.
 
 import type { SvgElement } from '@halley/drawing'
-import { type ComponentChildren, createContext, h, type TableHTMLAttributes, type VNode } from 'preact'
+import {
+  type ComponentChildren,
+  createContext,
+  h,
+  type TableHTMLAttributes,
+  type VNode
+} from 'preact'
 import { useContext } from 'preact/hooks'
 import { type Advice, adviceOn } from './advice.ts'
 import type { ApiError } from './api.ts'
@@ -48,9 +54,9 @@ export function Loading({
 export function PartialView({ lacks }: { readonly lacks: string }) {
   return (
     <p class="quiet">
-      <span class="badge">partial</span> This node cannot see {lacks}. On an open network, a node shares an
-      object’s data only with the object’s other replicas, and with the nodes listed in its{' '}
-      <code>--allow-export</code>.
+      <span class="badge">partial</span> This node cannot see {lacks}. On an open network, a node
+      shares an object’s data only with the object’s other replicas, and with the nodes listed in
+      its <code>--allow-export</code>.
     </p>
   )
 }
@@ -80,7 +86,13 @@ export function KeyName({ name }: { readonly name: string }) {
   )
 }
 
-export function NodeName({ id, self }: { readonly id: string; readonly self?: string | undefined }) {
+export function NodeName({
+  id,
+  self
+}: {
+  readonly id: string
+  readonly self?: string | undefined
+}) {
   return (
     <span class="node" title={id}>
       {shortId(id)}
@@ -113,7 +125,9 @@ export function Drawing({ drawn }: { readonly drawn: SvgElement }): VNode {
   return h(
     drawn.name,
     drawn.attributes,
-    ...drawn.children.map((child) => (typeof child === 'string' ? child : Drawing({ drawn: child })))
+    ...drawn.children.map((child) =>
+      typeof child === 'string' ? child : Drawing({ drawn: child })
+    )
   )
 }
 
@@ -143,7 +157,11 @@ export function Badge({ text }: { readonly text: string }) {
 }
 
 /** The top of the page of an object, a class or a run. The children are its actions. */
-export function Title(props: { name: string; badges: readonly string[]; children: ComponentChildren }) {
+export function Title(props: {
+  name: string
+  badges: readonly string[]
+  children: ComponentChildren
+}) {
   const { name, badges, children } = props
   return (
     <header class="title">

@@ -74,13 +74,19 @@ export function Play() {
   const [fault, setFault] = useState<PlayAnswer['error']>()
   /** Why the object could not be created. */
   const [codeError, setCodeError] = useState<PlayAnswer['error']>()
-  const [{ code, value, puts }, change] = useDraft('play', { code: OBJECT, value: putOf(0), puts: 0 })
+  const [{ code, value, puts }, change] = useDraft('play', {
+    code: OBJECT,
+    value: putOf(0),
+    puts: 0
+  })
   const [restores, setRestores] = useState(0)
   const workerClient = useRef<WorkerClient<Step, PlayAnswer>>(undefined)
 
   /** Resolves to false if no further step makes sense. */
   const take = useCallback(async (step: Step): Promise<boolean> => {
-    const answer = await workerClient.current?.ask({ ...step, ...acting() }, ({ world }) => setWorld(world))
+    const answer = await workerClient.current?.ask({ ...step, ...acting() }, ({ world }) =>
+      setWorld(world)
+    )
     if (answer === undefined) return false
     setWorld(answer.world)
     // The worker itself has failed.
@@ -147,8 +153,8 @@ export function Play() {
     <>
       <h1>Play</h1>
       <p class="lead">
-        This page runs five nodes in your browser, with Halley’s real code on a simulated network. Split the
-        network or kill a node, and watch how the copies of an object converge afterwards.
+        This page runs five nodes in your browser, with Halley’s real code on a simulated network.
+        Split the network or kill a node, and watch how the copies of an object converge afterwards.
         {isOrdered &&
           ' An ordered object is served only where a majority of its copies can be reached. A leader that is cut off may log a change, but cannot commit it.'}
       </p>
@@ -176,7 +182,10 @@ export function Play() {
       {codeError === undefined ? (
         <Alike world={world} />
       ) : (
-        <Problem error={codeError as ApiError} advice={{ ...IN_PLAY, [codeError.code]: NOT_CREATED }} />
+        <Problem
+          error={codeError as ApiError}
+          advice={{ ...IN_PLAY, [codeError.code]: NOT_CREATED }}
+        />
       )}
       <div class={world.isSplit ? 'world split-world' : 'world'}>
         {[true, false].map((isCutOff) => (
@@ -261,7 +270,8 @@ function verdictOn({ nodes }: World): { sentence: string; isGood?: true } {
     .map(({ versions }) => versions)
   const [first] = copies
   if (first === undefined) return { sentence: 'No running node has a copy.' }
-  if (new Set(copies.map((copy) => JSON.stringify(copy))).size > 1) return { sentence: 'The copies differ.' }
+  if (new Set(copies.map((copy) => JSON.stringify(copy))).size > 1)
+    return { sentence: 'The copies differ.' }
   if (first.length > 1) return { sentence: `Each copy has ${first.length} concurrent versions.` }
   return { sentence: 'All copies are identical.', isGood: true }
 }
@@ -294,11 +304,15 @@ function NodeCard(props: {
           {isUp ? 'Kill' : 'Start'}
         </Button>
       </header>
-      {versions.length === 0 && <p class="quiet">This node has no copy, so it forwards requests.</p>}
+      {versions.length === 0 && (
+        <p class="quiet">This node has no copy, so it forwards requests.</p>
+      )}
       {versions.map(({ version, state }: { version: string; state: Json }) => (
         <Value key={version} value={state} />
       ))}
-      {hasUncommitted && <p class="quiet">This leader has logged a change that it cannot commit.</p>}
+      {hasUncommitted && (
+        <p class="quiet">This leader has logged a change that it cannot commit.</p>
+      )}
       {isUp && (
         <div class="row">
           <Button disabled={busy} onClick={() => put(id)}>

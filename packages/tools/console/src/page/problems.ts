@@ -14,7 +14,8 @@ export interface Problems {
 
 export function problemsOf(health: HealthView): Problems {
   const { failing, degraded, warnings, notes, remedies } = bySection(health)
-  const trouble = failing.length === 0 ? degraded : [`requests fail: ${failing.join('; ')}`, ...degraded]
+  const trouble =
+    failing.length === 0 ? degraded : [`requests fail: ${failing.join('; ')}`, ...degraded]
   const isWorking = trouble.length === 0
   // Good news is the headline only if there is no other.
   const [headline = '', ...others] = isWorking
@@ -44,5 +45,7 @@ const AILMENTS = {
 /** The worst problem of a node that is running. */
 export function ailmentOf(id: string, health: HealthView | undefined): string | undefined {
   const own = health?.problems.filter(({ nodes }) => nodes.includes(id))
-  return Object.entries(AILMENTS).find(([kind]) => own?.some((problem) => problem.kind === kind))?.[1]
+  return Object.entries(AILMENTS).find(([kind]) =>
+    own?.some((problem) => problem.kind === kind)
+  )?.[1]
 }

@@ -15,7 +15,11 @@ const LINES = 6
 export function Rows({ name, revision }: { readonly name: string; readonly revision: number }) {
   const [{ prefix, cursors }, setQuery] = useState({ prefix: '', cursors: [] as readonly string[] })
   const after = cursors.at(-1)
-  const query = new URLSearchParams({ prefix, limit: String(PAGE), ...(after !== undefined && { after }) })
+  const query = new URLSearchParams({
+    prefix,
+    limit: String(PAGE),
+    ...(after !== undefined && { after })
+  })
   const { previous: page, error } = useLoaded(
     () => read(objectPath(name, `/rows?${query}`)),
     [name, String(query), revision]
@@ -26,7 +30,9 @@ export function Rows({ name, revision }: { readonly name: string; readonly revis
   return (
     <Card
       title="Rows"
-      aside={page && <span class="quiet">{`${plural(page.count, 'row')}, ${bytes(page.bytes)}`}</span>}
+      aside={
+        page && <span class="quiet">{`${plural(page.count, 'row')}, ${bytes(page.bytes)}`}</span>
+      }
     >
       <div class="row">
         <PrefixInput label="Rows whose keys begin with" prefix={prefix} onText={narrow} />

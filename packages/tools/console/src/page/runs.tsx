@@ -51,7 +51,9 @@ export function Runs({ workflow, access }: { readonly workflow: string; readonly
       <div class="stack">
         <OpenById placeholder="Run id" linkOf={(id) => linkToRun(workflow, id)} />
         <Problem error={error} />
-        {!mayList && <p class="quiet">To see the list, you need a token with the scope “operate”.</p>}
+        {!mayList && (
+          <p class="quiet">To see the list, you need a token with the scope “operate”.</p>
+        )}
         {counts !== undefined && (
           <div class="row">
             {STATES.filter((one) => counts[one] !== undefined).map((one) => (
@@ -75,8 +77,16 @@ export function Runs({ workflow, access }: { readonly workflow: string; readonly
 function RunList({ workflow, state }: { readonly workflow: string; readonly state: RunFilter }) {
   const [cursors, setCursors] = useState<readonly string[]>([])
   const next = cursors.at(-1)
-  const query = new URLSearchParams({ state, limit: String(PAGE), ...(next !== undefined && { next }) })
-  const { value: page, error } = useRead<RunsPage>(`/v1/workflows/${workflow}?${query}`, REFRESH_MS, COSTLY)
+  const query = new URLSearchParams({
+    state,
+    limit: String(PAGE),
+    ...(next !== undefined && { next })
+  })
+  const { value: page, error } = useRead<RunsPage>(
+    `/v1/workflows/${workflow}?${query}`,
+    REFRESH_MS,
+    COSTLY
+  )
   if (page === undefined) return <Problem error={error} />
   const hasErrors = state === 'failed' || state === 'cleanup-failed'
   const row = ({ id, startedAt, endedAt = wallMs(), version, code, cleanupError }: ListedRun) => (
@@ -105,7 +115,12 @@ function RunList({ workflow, state }: { readonly workflow: string; readonly stat
       )}
       {(next ?? page.next) !== undefined && (
         <div class="row end">
-          <Pager cursors={cursors} next={page.next} onTurn={setCursors} labels={['Newer', 'Older']} />
+          <Pager
+            cursors={cursors}
+            next={page.next}
+            onTurn={setCursors}
+            labels={['Newer', 'Older']}
+          />
         </div>
       )}
     </>
@@ -126,11 +141,15 @@ export function RunPage({ workflow, id, access }: RunProps) {
   const start = (form: FormData) => post('', jsonOf(`[${form.get('args')}]`))
   const resume = (form: FormData) => post('/resume', JSON.stringify({ retry: form.has('retry') }))
   const signal = (form: FormData) =>
-    post(`/signals/${segmentOf(String(form.get('name')))}`, jsonOf(String(form.get('value') || 'null')))
+    post(
+      `/signals/${segmentOf(String(form.get('name')))}`,
+      jsonOf(String(form.get('value') || 'null'))
+    )
   const cancel = (form: FormData) =>
     post('/cancel', JSON.stringify({ reason: form.get('reason'), force: form.has('force') }))
   const mayAct = may(access, 'write')
-  const isOpen = status !== undefined && status.state !== 'completed' && status.state !== 'cancelled'
+  const isOpen =
+    status !== undefined && status.state !== 'completed' && status.state !== 'cancelled'
   const badges =
     status === undefined ? [] : [status.state, ...(status.isCancelling ? ['being cancelled'] : [])]
   return (
@@ -141,15 +160,17 @@ export function RunPage({ workflow, id, access }: RunProps) {
             <Field name="args" label="Arguments" placeholder="JSON values, separated by commas" />
           </Action>
         )}
-        {mayAct && (status?.state === 'failed' || (status?.state === 'cancelled' && status.cleanupError)) && (
-          <Action verb="Resume" send={resume}>
-            <p>
-              The run continues with the latest code. If that code does not replay the steps in the timeline,
-              the run is left unchanged.
-            </p>
-            <Check name="retry">Retry the step that made the run fail</Check>
-          </Action>
-        )}
+        {mayAct &&
+          (status?.state === 'failed' ||
+            (status?.state === 'cancelled' && status.cleanupError)) && (
+            <Action verb="Resume" send={resume}>
+              <p>
+                The run continues with the latest code. If that code does not replay the steps in
+                the timeline, the run is left unchanged.
+              </p>
+              <Check name="retry">Retry the step that made the run fail</Check>
+            </Action>
+          )}
         {mayAct && isOpen && (
           <>
             <Action verb="Signal" send={signal}>
@@ -163,8 +184,8 @@ export function RunPage({ workflow, id, access }: RunProps) {
             </Action>
             <Action verb="Cancel" isDanger send={cancel}>
               <p>
-                The steps in flight will finish, and then only the run’s cleanup will continue. Completed
-                steps are not undone.
+                The steps in flight will finish, and then only the run’s cleanup will continue.
+                Completed steps are not undone.
               </p>
               <Field name="reason" label="Reason" />
               <Check name="force">End the run immediately, and skip its cleanup</Check>
@@ -173,10 +194,15 @@ export function RunPage({ workflow, id, access }: RunProps) {
         )}
       </Title>
       <p class="lead">
-        This is a <strong>run</strong> of the workflow <a href={linkToClass(workflow)}>{workflow}</a>
-        {status === undefined ? '.' : `, version ${status.version}. It started ${relative(status.startedAt)}`}
+        This is a <strong>run</strong> of the workflow{' '}
+        <a href={linkToClass(workflow)}>{workflow}</a>
+        {status === undefined
+          ? '.'
+          : `, version ${status.version}. It started ${relative(status.startedAt)}`}
         {status &&
-          (status.endedAt === undefined ? '.' : `, and took ${duration(status.endedAt - status.startedAt)}.`)}
+          (status.endedAt === undefined
+            ? '.'
+            : `, and took ${duration(status.endedAt - status.startedAt)}.`)}
       </p>
       <Problem error={error} />
       {status !== undefined && (
@@ -197,7 +223,11 @@ function Failure({ error, lead = '' }: { readonly error: RunError; readonly lead
   const place = error.file === undefined ? '' : `, at ${error.file}:${error.line}:${error.column}`
   return (
     <p class="problem">
-      <Name text={lead + error.message + place + (error.thrownAt ? `, thrown at ${error.thrownAt}` : '')} />{' '}
+      <Name
+        text={
+          lead + error.message + place + (error.thrownAt ? `, thrown at ${error.thrownAt}` : '')
+        }
+      />{' '}
       <code>{printable(error.code)}</code>
     </p>
   )
@@ -213,15 +243,21 @@ function ValueCard({ title, ...shown }: { title: string; value: unknown; lines?:
 }
 
 function Outcome({ status }: { readonly status: RunStatus }) {
-  const { error, cleanupError, inheritedCleanupError, refused, unanswered, result, progress } = status
+  const { error, cleanupError, inheritedCleanupError, refused, unanswered, result, progress } =
+    status
   return (
     <>
       {error !== undefined && <Failure error={error} />}
-      {cleanupError !== undefined && <Failure error={cleanupError} lead="The run’s cleanup failed: " />}
+      {cleanupError !== undefined && (
+        <Failure error={cleanupError} lead="The run’s cleanup failed: " />
+      )}
       {inheritedCleanupError !== undefined && (
         <Failure error={inheritedCleanupError} lead="A cleanup has failed " />
       )}
-      <ValueCard title="Steps refused after the cancellation" value={refused?.map(({ name }) => name)} />
+      <ValueCard
+        title="Steps refused after the cancellation"
+        value={refused?.map(({ name }) => name)}
+      />
       <ValueCard title="Requests without a response" value={unanswered?.map(({ name }) => name)} />
       <ValueCard title="Result" value={result} />
       <ValueCard title="Progress" value={progress} lines={12} />
@@ -237,11 +273,17 @@ function Timeline({ path, status }: { readonly path: string; readonly status: Ru
   const [limit, setLimit] = useState(SHOWN)
   const stage = ({ updatedAt, state, steps }: RunStatus) => `${updatedAt} ${state} ${steps}`
   const [wanted, setWanted] = useState(stage(status))
-  const { value, previous, error } = useLoaded(() => read(`${path}?limit=${limit}`), [path, limit, wanted])
+  const { value, previous, error } = useLoaded(
+    () => read(`${path}?limit=${limit}`),
+    [path, limit, wanted]
+  )
   if ((value ?? error) !== undefined && wanted !== stage(status)) setWanted(stage(status))
   const end = status.endedAt ?? Math.max(wallMs(), status.updatedAt)
   const share = (ms: number) => `${(100 * Math.max(0, ms)) / Math.max(1, end - status.startedAt)}%`
-  const row = ({ step, kind, name, at, state, endedAt, until, detail, by }: Json, index: number) => (
+  const row = (
+    { step, kind, name, at, state, endedAt, until, detail, by }: Json,
+    index: number
+  ) => (
     <tr key={index}>
       <td>{step}</td>
       <th scope="row">
@@ -280,7 +322,10 @@ function Timeline({ path, status }: { readonly path: string; readonly status: Ru
       }
     >
       <Problem error={error} />
-      <Table class="runs timeline" heads={['Step', 'Action', 'State', 'Started', 'Duration', 'When']}>
+      <Table
+        class="runs timeline"
+        heads={['Step', 'Action', 'State', 'Started', 'Duration', 'When']}
+      >
         {previous?.items.map(row)}
       </Table>
     </Card>
@@ -289,5 +334,7 @@ function Timeline({ path, status }: { readonly path: string; readonly status: Ru
 
 function Action({ verb, ...request }: Omit<RequestProps, 'title'>) {
   const title = `${verb} the run`
-  return <RequestButton label={`${verb}…`} title={title} verb={title} closeLabel="Close" {...request} />
+  return (
+    <RequestButton label={`${verb}…`} title={title} verb={title} closeLabel="Close" {...request} />
+  )
 }

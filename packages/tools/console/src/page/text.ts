@@ -4,7 +4,8 @@ import { wallMs } from '@halley/clock'
 
 /** Control characters, bidirectional marks and overrides, and zero-width characters. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what it looks for
-const HIDDEN = /[\u0000-\u001f\u007f-\u009f\u00ad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g
+const HIDDEN =
+  /[\u0000-\u001f\u007f-\u009f\u00ad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g
 
 export function printable(text: string): string {
   return text.replace(HIDDEN, escapeOne)
@@ -16,7 +17,9 @@ function escapeOne(character: string): string {
 
 /** Indented JSON that can be pasted into a put unchanged. */
 export function jsonText(value: unknown): string {
-  return JSON.stringify(value, null, 2).replace(HIDDEN, (one) => (one === '\n' ? one : escapeOne(one)))
+  return JSON.stringify(value, null, 2).replace(HIDDEN, (one) =>
+    one === '\n' ? one : escapeOne(one)
+  )
 }
 
 /** The end of a node's id, by which people can tell a few nodes apart. All ids begin alike. */

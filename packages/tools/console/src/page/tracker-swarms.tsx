@@ -55,21 +55,29 @@ export function Swarms() {
   return (
     <Card
       title="Swarms"
-      aside={<Choice legend="Swarms" names={['Busiest', 'All']} chosen={which} onChoose={setWhich} />}
+      aside={
+        <Choice legend="Swarms" names={['Busiest', 'All']} chosen={which} onChoose={setWhich} />
+      }
     >
       <div class="stack">
-        <Form class="row" onSubmit={(form) => goTo(linkTo('tracker', String(form.get('infoHash')).trim()))}>
+        <Form
+          class="row"
+          onSubmit={(form) => goTo(linkTo('tracker', String(form.get('infoHash')).trim()))}
+        >
           <Field label="Info-hash" name="infoHash" size={44} required isInline />
           <Submit>Show</Submit>
         </Form>
         {value === undefined ? <Loading error={error} /> : <Problem error={error} />}
         {value?.swarms.length === 0 && !value.partial && (
-          <p class="empty">{isFirstPage ? 'No swarm has peers.' : 'There are no further swarms.'}</p>
+          <p class="empty">
+            {isFirstPage ? 'No swarm has peers.' : 'There are no further swarms.'}
+          </p>
         )}
         {value !== undefined && value.swarms.length > 0 && <SwarmTable swarms={value.swarms} />}
         {value?.partial && (
           <p class="quiet">
-            <span class="badge">partial</span> Swarms in objects, such as those of the DHT, may be missing
+            <span class="badge">partial</span> Swarms in objects, such as those of the DHT, may be
+            missing
             {isAll ? ', because nodes did not answer.' : ' from this ranking. “All” lists them.'}
           </p>
         )}
@@ -152,7 +160,11 @@ function Peers({ infoHash }: { readonly infoHash: string }) {
               <Row
                 key={`${source} ${ip} ${port} ${peerId}`}
                 head={
-                  ip === undefined ? 'browser' : <code>{`${ip.includes(':') ? `[${ip}]` : ip}:${port}`}</code>
+                  ip === undefined ? (
+                    'browser'
+                  ) : (
+                    <code>{`${ip.includes(':') ? `[${ip}]` : ip}:${port}`}</code>
+                  )
                 }
               >
                 <td>{seed ? 'seed' : 'leecher'}</td>

@@ -56,7 +56,9 @@ function Overview({ access }: { readonly access: Access }) {
             <Facts
               title="Policy"
               facts={{
-                Clients: settings.private ? `only with a key (${grouped(value.keys)} valid)` : 'anybody',
+                Clients: settings.private
+                  ? `only with a key (${grouped(value.keys)} valid)`
+                  : 'anybody',
                 Torrents: `${settings.allowedOnly ? `${grouped(value.allowed)} allowed` : 'all'}, ${grouped(value.denied)} denied`,
                 Interval: `${grouped(settings.interval)} s${settings.varyInterval ? ' ± 10 %' : ''}`,
                 DHT: settings.joinDht ? 'serves the same swarms' : 'has its own swarms',
@@ -94,15 +96,24 @@ function Announcements() {
   const series = { ...protocols, ...ipVersions, ...clients }
   const names = Object.keys(series).filter((name) => name === chosen || sumOf(series[name]!) > 0)
   const totalsOf = (group: Series) =>
-    Object.fromEntries(Object.entries(group).map(([name, counts]) => [name, grouped(sumOf(counts))]))
+    Object.fromEntries(
+      Object.entries(group).map(([name, counts]) => [name, grouped(sumOf(counts))])
+    )
   return (
     <>
       <Card title="Announcements at this gateway in the last hour">
         <div class="stack">
           <Problem error={error} />
-          <Choice legend="Announcements" names={['all', ...names]} chosen={chosen} onChoose={choose} />
+          <Choice
+            legend="Announcements"
+            names={['all', ...names]}
+            chosen={chosen}
+            onChoose={choose}
+          />
           {value.at.length < 3 ? (
-            <p class="empty">The gateway has just started. The chart will appear in half a minute.</p>
+            <p class="empty">
+              The gateway has just started. The chart will appear in half a minute.
+            </p>
           ) : (
             <Chart key={chosen} chosen={chosen} columns={ratesOf(value, series[chosen] ?? [])} />
           )}
@@ -130,7 +141,8 @@ function sumOf(counts: readonly number[]): number {
 }
 
 const loadChart = () => import('./chart.ts')
-const showRate = (rate: number) => `${rate.toLocaleString('en-US', { maximumSignificantDigits: 3 })}/s`
+const showRate = (rate: number) =>
+  `${rate.toLocaleString('en-US', { maximumSignificantDigits: 3 })}/s`
 
 function Chart({ chosen, columns }: { readonly chosen: string; readonly columns: Columns }) {
   const lines = { all: 'all', ...(chosen !== 'all' && { chosen }) }

@@ -19,7 +19,13 @@ const BYTES = 64
  * @param value in its JSON form
  * @param lines how many lines may be unfolded at first
  */
-export function Value({ value, lines = LINES }: { readonly value: unknown; readonly lines?: number }) {
+export function Value({
+  value,
+  lines = LINES
+}: {
+  readonly value: unknown
+  readonly lines?: number
+}) {
   return <Tree data={useMemo(() => dataOf(value), [value])} lines={lines} />
 }
 
@@ -49,7 +55,9 @@ function Part(props: PartProps) {
 /** Whether the value is an array, a plain object, a Map or a Set. */
 function isNested(value: unknown): value is object {
   return (
-    typeof value === 'object' && value !== null && !(value instanceof Date || value instanceof Uint8Array)
+    typeof value === 'object' &&
+    value !== null &&
+    !(value instanceof Date || value instanceof Uint8Array)
   )
 }
 
@@ -70,7 +78,9 @@ function Text({ text, kind }: { readonly text: string; readonly kind: 'string' |
   return (
     <>
       <bdi class={kind}>{jsonText(text.slice(0, CHARACTERS)).slice(0, -1)}</bdi>
-      <More onClick={() => setWhole(true)}>{plural(text.length - CHARACTERS, 'more character')}</More>
+      <More onClick={() => setWhole(true)}>
+        {plural(text.length - CHARACTERS, 'more character')}
+      </More>
     </>
   )
 }
@@ -94,7 +104,14 @@ function collectionOf(value: object): Collection {
   }
   const pairs = value instanceof Map ? [...value] : Object.entries(value)
   const [opening, separator] = value instanceof Map ? ['Map {', ' => '] : ['{', ': ']
-  return { opening, closing: '}', noun: 'key', length: pairs.length, entryAt: (at) => pairs[at]!, separator }
+  return {
+    opening,
+    closing: '}',
+    noun: 'key',
+    length: pairs.length,
+    entryAt: (at) => pairs[at]!,
+    separator
+  }
 }
 
 function Nested({ value, name, indent, lines }: PartProps & { readonly value: object }) {
@@ -109,7 +126,8 @@ function Nested({ value, name, indent, lines }: PartProps & { readonly value: ob
   const entries = Array.from({ length: isOpen ? count : 0 }, (_, at) => entryAt(at))
   const inner = `${indent}  `
   // The lines that are left go to the nested entries in equal shares.
-  const share = ((choice ? LINES : lines) - count) / entries.filter(([, item]) => isNested(item)).length
+  const share =
+    ((choice ? LINES : lines) - count) / entries.filter(([, item]) => isNested(item)).length
   return (
     <>
       <Button class="fold" aria-label={printable(name)} aria-expanded={isOpen} onClick={toggle} />
@@ -157,10 +175,20 @@ function Preview({ value }: { readonly value: object }) {
   const short = Object.entries(value)
     .slice(0, 3)
     .filter(([key, item]) => !isNested(item) && `${key}${item}`.length <= 40)
-  return <bdi class="quiet">{short.map(([key, item]) => ` ${jsonText(key)}: ${inline(item)}`).join()}</bdi>
+  return (
+    <bdi class="quiet">
+      {short.map(([key, item]) => ` ${jsonText(key)}: ${inline(item)}`).join()}
+    </bdi>
+  )
 }
 
-function More({ onClick, children }: { readonly onClick: () => void; readonly children: ComponentChildren }) {
+function More({
+  onClick,
+  children
+}: {
+  readonly onClick: () => void
+  readonly children: ComponentChildren
+}) {
   return (
     <Button class="more" onClick={onClick}>
       … {children}
@@ -211,7 +239,11 @@ export function Comparison(props: {
           >
             {values.map((value, at) => (
               <td key={at}>
-                {value === undefined ? <small>absent</small> : <Tree data={value} lines={DIFFERENCE_LINES} />}
+                {value === undefined ? (
+                  <small>absent</small>
+                ) : (
+                  <Tree data={value} lines={DIFFERENCE_LINES} />
+                )}
               </td>
             ))}
           </Row>

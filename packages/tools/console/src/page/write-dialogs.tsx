@@ -30,7 +30,13 @@ export function showPutDialog(put: Put): void {
 /** Finds the JSON form of a value that JSON lacks. */
 const JSON_FORM = /\{\s*"\$(?:object|bytes|bigint|number)":/
 
-function PutDialog({ access, name, replaced, start = 0, onClose }: Put & { readonly onClose: () => void }) {
+function PutDialog({
+  access,
+  name,
+  replaced,
+  start = 0,
+  onClose
+}: Put & { readonly onClose: () => void }) {
   const versions = replaced?.versions ?? []
   const isMerge = versions.length > 1
   const draftName = JSON.stringify(['put', name, isMerge && start])
@@ -61,7 +67,9 @@ function PutDialog({ access, name, replaced, start = 0, onClose }: Put & { reado
   const { verb = isMerge ? 'Merge' : 'Put', advice } = obstacle ? wayAround(obstacle.object) : {}
   return (
     <RequestDialog
-      title={isMerge ? 'Merge the versions' : name === undefined ? 'Put a value' : 'Put a new value'}
+      title={
+        isMerge ? 'Merge the versions' : name === undefined ? 'Put a value' : 'Put a new value'
+      }
       verb={verb}
       advice={advice === undefined ? {} : { PRECONDITION_FAILED: advice }}
       send={put}
@@ -89,8 +97,8 @@ function PutDialog({ access, name, replaced, start = 0, onClose }: Put & { reado
       {isResumed && <p class="quiet">This is the draft that you left. Cancel discards it.</p>}
       {JSON_FORM.test(initial) && (
         <p class="quiet">
-          JSON has no dates, maps, sets, bytes or bigints, so forms such as <code>$object</code> stand for
-          them here. Keep a form to keep the type.
+          JSON has no dates, maps, sets, bytes or bigints, so forms such as <code>$object</code>{' '}
+          stand for them here. Keep a form to keep the type.
         </p>
       )}
       {obstacle?.object?.isActive === false && (
@@ -109,7 +117,10 @@ function PutDialog({ access, name, replaced, start = 0, onClose }: Put & { reado
 async function putValue(key: string, text: string, context: string | undefined): Promise<unknown> {
   const value = `"value": ${jsonOf(text)}`
   if (context === undefined)
-    return ask('PUT', asUser(objectPath(key)), { json: `{${value}}`, headers: { 'if-none-match': '*' } })
+    return ask('PUT', asUser(objectPath(key)), {
+      json: `{${value}}`,
+      headers: { 'if-none-match': '*' }
+    })
   // An edit changes the value and nothing else.
   return ask('PUT', asUser(objectPath(key, '?set=true')), {
     json: `{${value}, "ttl": "keep"}`,
@@ -120,8 +131,12 @@ async function putValue(key: string, text: string, context: string | undefined):
 /** What the user can do after a put has found this under its key. */
 function wayAround(object: ObjectState | undefined): { verb?: string; advice?: string } {
   if (object === undefined)
-    return { verb: 'Create it', advice: 'The object has been deleted meanwhile. You can create it again.' }
-  if (!object.isActive) return { verb: 'Replace it', advice: 'You can replace the value above with yours.' }
+    return {
+      verb: 'Create it',
+      advice: 'The object has been deleted meanwhile. You can create it again.'
+    }
+  if (!object.isActive)
+    return { verb: 'Replace it', advice: 'You can replace the value above with yours.' }
   const advice =
     'The key holds an object with code, which a value never replaces. Open the object to update or delete it.'
   return { advice }
@@ -136,11 +151,20 @@ function Key({ name }: { readonly name: string }) {
 }
 
 /** @param resolves the context of a conflict, which the update then resolves */
-export function UpdateButton({ name, resolves }: { readonly name: string; readonly resolves?: string }) {
+export function UpdateButton({
+  name,
+  resolves
+}: {
+  readonly name: string
+  readonly resolves?: string
+}) {
   const update = async (form: FormData) => {
     const { body } = await ask('PUT', asUser(objectPath(name)), {
       json: `{"value": ${jsonOf(String(form.get('value')) || 'null')}}`,
-      headers: { 'halley-update': 'true', ...(resolves !== undefined && { 'halley-context': resolves }) }
+      headers: {
+        'halley-update': 'true',
+        ...(resolves !== undefined && { 'halley-context': resolves })
+      }
     })
     if (body.value !== undefined)
       return (
@@ -149,7 +173,11 @@ export function UpdateButton({ name, resolves }: { readonly name: string; readon
           <Value value={body.value} />
         </>
       )
-    return body.versions.length === 0 && <p>The object accepted the value, and its state stays as it was.</p>
+    return (
+      body.versions.length === 0 && (
+        <p>The object accepted the value, and its state stays as it was.</p>
+      )
+    )
   }
   const [label, title, verb] =
     resolves === undefined
@@ -183,7 +211,10 @@ export function DeleteButton(props: {
   const remove = async (form: FormData) => {
     const path = objectPath(name)
     const payload = String(form.get('payload') ?? '')
-    await ask('DELETE', form.has('force') ? `${path}?force=true` : asUser(withPayload(path, payload)))
+    await ask(
+      'DELETE',
+      form.has('force') ? `${path}?force=true` : asUser(withPayload(path, payload))
+    )
     goTo(linkTo('objects'))
   }
   const advice = mayForce ? { REFUSED: FORCE, NOT_OWNER: FORCE } : {}
@@ -201,7 +232,9 @@ export function DeleteButton(props: {
         {shown.isActive && ` ${whoMayDelete(hasOnDelete, isInstance)}`}
       </p>
       {hasOnDelete && !isInstance && <Field name="payload" label="Payload for onDelete, as JSON" />}
-      {mayForce && <Check name="force">Force: delete it whoever created it, and do not run onDelete</Check>}
+      {mayForce && (
+        <Check name="force">Force: delete it whoever created it, and do not run onDelete</Check>
+      )}
     </RequestButton>
   )
 }
@@ -209,7 +242,8 @@ export function DeleteButton(props: {
 const FORCE = 'To delete the object all the same, tick “Force”.'
 
 function whoMayDelete(hasOnDelete: boolean, isInstance: boolean): string {
-  if (isInstance) return 'The onDelete of its class decides. Without one, only the creator of the class may.'
+  if (isInstance)
+    return 'The onDelete of its class decides. Without one, only the creator of the class may.'
   return hasOnDelete
     ? 'Its onDelete must allow that, by returning true.'
     : 'It has no onDelete, so only its creator may do that.'

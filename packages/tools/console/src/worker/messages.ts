@@ -26,7 +26,11 @@ export interface TrialAnswer {
     readonly column?: number
   }
   /** How much of each limit was used, the largest share first. */
-  readonly shares?: readonly { readonly limit: string; readonly used: number; readonly allowed: number }[]
+  readonly shares?: readonly {
+    readonly limit: string
+    readonly used: number
+    readonly allowed: number
+  }[]
   /** For `load`. */
   readonly warnings?: readonly { readonly message: string; readonly line?: number }[]
 }

@@ -45,7 +45,10 @@ async function answer(
   if (!outcome.ok) return { error: outcome.error, shares }
   const warnings = event === 'load' ? await warningsAbout(code, outcome) : []
   return {
-    outcome: trialJson(outcome, calls, { ...DEFAULT_LIMITS, ...trialLimits(code, limits, deployed) }),
+    outcome: trialJson(outcome, calls, {
+      ...DEFAULT_LIMITS,
+      ...trialLimits(code, limits, deployed)
+    }),
     shares,
     warnings
   }

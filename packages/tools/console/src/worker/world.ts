@@ -1,7 +1,12 @@
 // The web worker of the Play section: a simulated network (packages/measuring/testing) with one object, whose nodes run the real code. The page sends
 // commands, and gets the replicas back after each step.
 import { ModelError, parseJson, toJson } from '@halley/model'
-import { createTestNetwork, type TestNetwork, type TestNode, type TestObjects } from '@halley/testing'
+import {
+  createTestNetwork,
+  type TestNetwork,
+  type TestNode,
+  type TestObjects
+} from '@halley/testing'
 import { HalleyError } from 'halley'
 import type { PlayAnswer, PlayRequest, World } from './messages.ts'
 
@@ -99,7 +104,8 @@ async function execute(request: PlayRequest, show: (world: World) => void): Prom
 
 /** The object's key space at a node, for the user that the page acts as. */
 function objectsAt(node: TestNode, { user, claims }: PlayRequest): TestObjects {
-  const parsed = claims === undefined ? undefined : (parseJson(claims, 'the set of claims') as object)
+  const parsed =
+    claims === undefined ? undefined : (parseJson(claims, 'the set of claims') as object)
   const client = user === undefined ? node : node.as(user, parsed)
   return isOrdered ? client.ordered : client
 }
@@ -127,7 +133,9 @@ function storedCopies(): Map<string, Copy> {
   const replicas = (isOrdered ? network?.ordered : network)?.replicas(key) ?? []
   const live = replicas.map(({ node, versions }): [string, Copy] => [
     node,
-    versions.flatMap(({ version, state }) => (state === undefined ? [] : { version, state: toJson(state) }))
+    versions.flatMap(({ version, state }) =>
+      state === undefined ? [] : { version, state: toJson(state) }
+    )
   ])
   return new Map(live)
 }

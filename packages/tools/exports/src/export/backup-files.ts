@@ -41,7 +41,10 @@ export function tagOf(node: HalleyNode): string {
 }
 
 export function backupFile(folder: string, at: number, tag: string): string {
-  return join(folder, `${new Date(at).toISOString().slice(0, 19).replaceAll(':', '-')}Z-${tag}.jsonl`)
+  return join(
+    folder,
+    `${new Date(at).toISOString().slice(0, 19).replaceAll(':', '-')}Z-${tag}.jsonl`
+  )
 }
 
 /** The backups of this cluster, without those from the future, which would suspend the schedule. Removes its abandoned drafts. */
@@ -83,7 +86,8 @@ async function endsOf(
     const [head, tail] = [await textAt(0), await textAt(Math.max(0, found.size - LINE_BYTES))]
     return { head, tail, changedAt: found.mtimeMs, bytes: found.size }
   } catch (error) {
-    if (/^(ENOENT|EACCES|EPERM|ESTALE)$/.test(String((error as NodeJS.ErrnoException).code))) return undefined
+    if (/^(ENOENT|EACCES|EPERM|ESTALE)$/.test(String((error as NodeJS.ErrnoException).code)))
+      return undefined
     throw error
   }
 }

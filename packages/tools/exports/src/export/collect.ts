@@ -9,7 +9,14 @@
 
 import { keyPages, pagesOf, type Query, type Retries, withQuery } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
-import { bareKey, CLOCK_SKEW_MS, hashBits, isOrdered, orderedKey, RESERVED_PREFIX } from '@halley/model'
+import {
+  bareKey,
+  CLOCK_SKEW_MS,
+  hashBits,
+  isOrdered,
+  orderedKey,
+  RESERVED_PREFIX
+} from '@halley/model'
 import type { ExportedSend, ExportPage, Status } from 'halley'
 import { isRowsPart } from '../import/store-objects.ts'
 import { type Exported, markedKeyOf } from '../undo/classes.ts'
@@ -46,7 +53,10 @@ export interface Part {
   readonly classes?: readonly string[]
 }
 
-type Page = Omit<ExportPage, 'objects'> & { readonly objects: readonly Exported[]; readonly ordered?: true }
+type Page = Omit<ExportPage, 'objects'> & {
+  readonly objects: readonly Exported[]
+  readonly ordered?: true
+}
 
 /** The check covers objects written up to this long after the export began, because that moment is known only roughly. */
 const CHECKED_BEYOND_MS = 3_000
@@ -110,7 +120,14 @@ export class Collector {
       const { objects, sends = [], silent, flaw, revision, next } = page
       const unread = page.ordered ? page.unread.map(orderedKey) : page.unread
       if (checkpoint.next === '') await output.write([await this.#firstLine(ordered !== false)])
-      checkpoint = { ...checkpoint, next, silent, flaw, revision, unread: [...checkpoint.unread, ...unread] }
+      checkpoint = {
+        ...checkpoint,
+        next,
+        silent,
+        flaw,
+        revision,
+        unread: [...checkpoint.unread, ...unread]
+      }
       await write([...objects, ...sends])
     }
 
@@ -119,7 +136,8 @@ export class Collector {
     const addIfMissing = async (key: string): Promise<boolean> => {
       if (this.#keys.has(key) || part?.has(key) === false) return false
       const query = { key: bareKey(key), ordered: isOrdered(key) || undefined }
-      for await (const { objects } of pagesOf((next) => this.#page({ ...query, next }))) await write(objects)
+      for await (const { objects } of pagesOf((next) => this.#page({ ...query, next })))
+        await write(objects)
       return this.#keys.has(key)
     }
     // Objects that the pages lacked, although they existed before the export began.
@@ -159,7 +177,13 @@ export class Collector {
       }
     ])
     if (part === undefined) return { objects, silent, unread, doubts }
-    return { objects: objects - this.#reservedObjects, silent, unread, doubts, flaw: checkpoint.flaw }
+    return {
+      objects: objects - this.#reservedObjects,
+      silent,
+      unread,
+      doubts,
+      flaw: checkpoint.flaw
+    }
   }
 
   /** Writes an export of the objects that the node has set aside. */
@@ -183,7 +207,11 @@ export class Collector {
   async #firstLine(hasOrdered: boolean): Promise<object> {
     const at = new Date(wallMs()).toISOString()
     const found = hasOrdered ? await readRevisions(this.#retries) : undefined
-    return { halley: 'export', at, ...(found && { cluster: found.cluster, revision: found.highest }) }
+    return {
+      halley: 'export',
+      at,
+      ...(found && { cluster: found.cluster, revision: found.highest })
+    }
   }
 
   async #page(query: Query, route = '/v1/export'): Promise<Page> {

@@ -40,7 +40,11 @@ export class HeldCut {
     )
   }
 
-  private constructor({ id, isIntact }: Cut, leaseMs: number, renew: (leaseMs: number) => Promise<Cut>) {
+  private constructor(
+    { id, isIntact }: Cut,
+    leaseMs: number,
+    renew: (leaseMs: number) => Promise<Cut>
+  ) {
     this.id = id
     this.#isIntact = isIntact
     this.#renew = renew

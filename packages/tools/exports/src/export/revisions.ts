@@ -27,7 +27,8 @@ export async function readRevisions(retries: Retries) {
     // The context of an absent object names the cluster, and no handler runs for it.
     const key = randomUUID()
     const context = await retries.contextOfAbsent(`/v1/ordered/${key}`)
-    const [cluster] = context === undefined ? [] : Object.keys(decodeContext(orderedKey(key), context))
+    const [cluster] =
+      context === undefined ? [] : Object.keys(decodeContext(orderedKey(key), context))
     // An absent object has the odd revision after that of its group.
     const revisions = groups.map(({ revision }) => revision + 1)
     return { cluster, lowest: Math.min(...revisions), highest: Math.max(...revisions) }

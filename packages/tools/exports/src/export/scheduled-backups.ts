@@ -4,7 +4,15 @@
 import { randomInt } from 'node:crypto'
 import { mkdir, rm, stat, statfs } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
-import { type ApiRequest, CliError, grouped, parseLazily, plural, type Reply, Retries } from '@halley/cli-kit'
+import {
+  type ApiRequest,
+  CliError,
+  grouped,
+  parseLazily,
+  plural,
+  type Reply,
+  Retries
+} from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import type { BackupState, Gateway } from '@halley/gateway'
 import type { HalleyNode, LogEvent } from 'halley'
@@ -57,8 +65,11 @@ export function thinnedOut(times: readonly number[], keepMs: number): number[] {
   const latest = sorted.at(-1) ?? 0
   return sorted.slice(0, -ALWAYS_KEPT).filter((at, index) => {
     const isFirstOf = (periodMs: number): boolean =>
-      index === 0 || Math.floor((sorted[index - 1] as number) / periodMs) < Math.floor(at / periodMs)
-    const isInTier = TIERS.some(({ periodMs, ageMs }) => latest - at <= ageMs && isFirstOf(periodMs))
+      index === 0 ||
+      Math.floor((sorted[index - 1] as number) / periodMs) < Math.floor(at / periodMs)
+    const isInTier = TIERS.some(
+      ({ periodMs, ageMs }) => latest - at <= ageMs && isFirstOf(periodMs)
+    )
     return latest - at > keepMs || !(isInTier || index >= sorted.length - LATEST)
   })
 }
@@ -71,7 +82,9 @@ function crowdedOut(backups: readonly Backup[], bytes: number): Backup[] {
   const left = backups.toSorted((a, b) => a.at - b.at)
   const gone: Backup[] = []
   for (let freed = 0; freed < bytes;) {
-    const gaps = left.slice(2, 1 - ALWAYS_KEPT).map((next, before) => next.at - (left[before] as Backup).at)
+    const gaps = left
+      .slice(2, 1 - ALWAYS_KEPT)
+      .map((next, before) => next.at - (left[before] as Backup).at)
     if (gaps.length === 0) return []
     const [backup] = left.splice(1 + gaps.indexOf(Math.min(...gaps)), 1) as [Backup]
     gone.push(backup)
@@ -129,7 +142,10 @@ export class ScheduledBackups {
       try {
         await mkdir(folder, { recursive: true, mode: 0o700 })
         const backups = await this.#find()
-        this.#lastAt = Math.max(0, ...backups.flatMap(({ at, isComplete }) => (isComplete ? at : [])))
+        this.#lastAt = Math.max(
+          0,
+          ...backups.flatMap(({ at, isComplete }) => (isComplete ? at : []))
+        )
         if (!isFirst && wallMs() - this.#lastAt >= everyMs) {
           this.#checkPeers()
           const left = await this.#makeRoom(backups)
@@ -138,12 +154,14 @@ export class ScheduledBackups {
         }
         // The backup may also be that of another node that shares the folder.
         this.#failure = undefined
-        if (!isFirst) pauseMs = Math.min(PAUSE_MS.look, Math.max(0, this.#lastAt + everyMs - wallMs()))
+        if (!isFirst)
+          pauseMs = Math.min(PAUSE_MS.look, Math.max(0, this.#lastAt + everyMs - wallMs()))
       } catch (error) {
         if (signal.aborted) return
         const cause = (error as Error).message
         const message = `no backup was written to ${folder}`
-        if (cause !== this.#failure) this.#log({ level: 'warn', event: 'backup-failed', message, cause })
+        if (cause !== this.#failure)
+          this.#log({ level: 'warn', event: 'backup-failed', message, cause })
         this.#failure = cause
         // Counting the peers costs nothing, so the short pause stays: the backup follows as soon as they are there.
         if (!(error instanceof TooFewNodes))
@@ -177,7 +195,8 @@ export class ScheduledBackups {
   /** On the disk of the database, makes room for the next backup, and as much again for the database to grow. Returns the backups that are left. */
   async #makeRoom(backups: readonly Backup[]): Promise<readonly Backup[]> {
     const { folder, yieldsTo } = this.#options
-    if (yieldsTo === undefined || (await stat(yieldsTo)).dev !== (await stat(folder)).dev) return backups
+    if (yieldsTo === undefined || (await stat(yieldsTo)).dev !== (await stat(folder)).dev)
+      return backups
     const complete = backups.filter(({ isComplete }) => isComplete)
     const latestBytes = complete.find(({ at }) => at === this.#lastAt)?.bytes ?? 0
     const { bavail, bsize } = await statfs(folder)

@@ -64,7 +64,9 @@ export async function resumeOutput(
   let length = 0
   const tooLarge = () => invalidInput(part, `has a line that ${NEEDS_HEAP}`)
   try {
-    for await (const text of linesOf(withShortLines(bytesOf(part), CONTENT_HEAP_BYTES / 2, tooLarge))) {
+    for await (const text of linesOf(
+      withShortLines(bytesOf(part), CONTENT_HEAP_BYTES / 2, tooLarge)
+    )) {
       if (parsedBytesOf(text) > CONTENT_HEAP_BYTES) throw tooLarge()
       const line = JSON.parse(text)
       if ('checkpoint' in line)
@@ -93,7 +95,10 @@ function stdoutOutput(terminal: Terminal): Output {
         if (await outputDrained()) continue
         const error: NodeJS.ErrnoException | null = process.stdout.errored
         const isClosed = error === null || error.code === 'EPIPE'
-        throw unwritable('the standard output', isClosed ? new Error('its reader has ended') : error)
+        throw unwritable(
+          'the standard output',
+          isClosed ? new Error('its reader has ended') : error
+        )
       }
     },
     finish: async () => undefined,

@@ -32,7 +32,8 @@ const BODY = { bytes: 24 * 1024 * 1024, values: 4 * 1024 * 1024 }
 export function bodyOf(object: object): Buffer {
   const json = jsonBytesOf(object)
   if (json.length <= 2 * BODY.values) return json
-  if (json.length <= BODY.bytes && outlineOf(json.toString('latin1')).values <= BODY.values) return json
+  if (json.length <= BODY.bytes && outlineOf(json.toString('latin1')).values <= BODY.values)
+    return json
   const { versions } = object as { readonly versions?: unknown }
   if (!Array.isArray(versions)) return json
   // The node explains what is wrong with a line that cannot be converted.

@@ -61,14 +61,17 @@ export async function checkImport(
       bytes = 0
     }
   } catch (error) {
-    throw hasCode(error, 'KEY_ABSENT') && error.details.key === options.after ? unchanged(error) : error
+    throw hasCode(error, 'KEY_ABSENT') && error.details.key === options.after
+      ? unchanged(error)
+      : error
   }
   const { sends } = order
   await order.finish(contents, retries)
   await checkWindow()
   try {
     await checkSends(sends, retries).catch(async (error: unknown) => {
-      if (!hasCode(error, 'NOT_A_HOME') || !(await isPartial(contents, retries, options))) throw error
+      if (!hasCode(error, 'NOT_A_HOME') || !(await isPartial(contents, retries, options)))
+        throw error
       // A partial import leaves out the sends that wait (sends.ts), so it needs no permission for them.
       await checkSends(
         sends.filter((send) => 'failure' in send),
@@ -98,8 +101,11 @@ async function isPartial(
   if (keys.length > 0) return true
   if (!ifAbsent) return false
   // The source of a class is an ordered object too.
-  const hashes = (await deployedClasses(retries)).flatMap(({ versions }) => versions.map(({ hash }) => hash))
-  if (contents.sources.keys().some((key) => hashes.includes(sourceHashOf(orderedKey(key))))) return true
+  const hashes = (await deployedClasses(retries)).flatMap(({ versions }) =>
+    versions.map(({ hash }) => hash)
+  )
+  if (contents.sources.keys().some((key) => hashes.includes(sourceHashOf(orderedKey(key)))))
+    return true
   for (const key of contents.keys.values().filter(isOrdered).map(bareKey))
     if ((await inspected(retries, key))?.versions.length) return true
   return false
@@ -135,7 +141,8 @@ class OrderCheck {
     this.#expected.delete(key)
     if ('owner' in object || 'versions' in object || 'code' in object) return
     const name = key.startsWith(RESERVED_PREFIX) ? '' : classOf(key)
-    if (isClassName(name)) this.#handWritten.getOrInsert(ordered === true ? orderedKey(name) : name, location)
+    if (isClassName(name))
+      this.#handWritten.getOrInsert(ordered === true ? orderedKey(name) : name, location)
   }
 
   /** The node makes an instance of a hand-written line only if it has the class, and the file's classes may be stored later. */

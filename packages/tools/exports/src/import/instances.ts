@@ -16,7 +16,13 @@ import {
   markedKeyOf,
   versionsOf
 } from '../undo/classes.ts'
-import { CLASSES, isRowsPart, type ObjectToStore, type Read, type Selection } from './store-objects.ts'
+import {
+  CLASSES,
+  isRowsPart,
+  type ObjectToStore,
+  type Read,
+  type Selection
+} from './store-objects.ts'
 
 export const DRY_RUN = '/v1/import?dryRun=true'
 
@@ -37,7 +43,8 @@ export async function prepareInstances(
   const lacking = [...contents.hashes].flatMap(([name, hashes]) =>
     hashes.isSubsetOf(new Set(deployed.get(name)?.versions.map(({ hash }) => hash))) ? [] : name
   )
-  const whole = selection.keys.length > 0 && lacking.length > 0 ? await Contents.of(read(CLASSES)) : undefined
+  const whole =
+    selection.keys.length > 0 && lacking.length > 0 ? await Contents.of(read(CLASSES)) : undefined
   const added = lacking.flatMap((name) => {
     const view = whole?.classNamed(name)
     return whole && view ? whole.objectsOf(view) : []
@@ -51,7 +58,11 @@ export async function prepareInstances(
       if (!('object' in line) || isRowsPart(line.object)) continue
       const view = deployed.get(classOf(line.key))
       // If the file has the class too, it is the state of a cluster, and its objects come back unchecked, as they were.
-      if (view === undefined || view.state === 'removing' || (whole ?? contents).classNamed(view.name))
+      if (
+        view === undefined ||
+        view.state === 'removing' ||
+        (whole ?? contents).classNamed(view.name)
+      )
         continue
       const why = await obstacleOf(line, view, retries)
       if (why === undefined) continue
@@ -103,7 +114,8 @@ export async function* noticingMistakes(
         `the types inside fields of ${name}, such as ${field}, are not checked; to check them, load through a method with "halley call --each"`
       )
     const advice = ordered ? 'add "ordered": true' : 'leave out "ordered"'
-    if (key !== undefined) warn(`${key} is stored as a plain object; for an instance of ${name}, ${advice}`)
+    if (key !== undefined)
+      warn(`${key} is stored as a plain object; for an instance of ${name}, ${advice}`)
   }
 }
 
@@ -114,7 +126,9 @@ function nestedField(state: unknown): string | undefined {
     if (Array.isArray(value.$object)) return hasParts(value.$object[1])
     return Object.keys(value).some((name) => !name.startsWith('$'))
   }
-  return isPlainObject(state) ? Object.keys(state).find((field) => hasParts(state[field])) : undefined
+  return isPlainObject(state)
+    ? Object.keys(state).find((field) => hasParts(state[field]))
+    : undefined
 }
 
 /** The deployed classes, if the objects may concern any. */
@@ -147,7 +161,8 @@ async function obstacleOf(
     return 'the code of this run is neither in the cluster nor in the file. Name its key with the whole export'
   }
   // The node makes an instance of a version without an owner.
-  if (!versionsOf(object as Exported).every((version) => 'owner' in { ...version })) return undefined
+  if (!versionsOf(object as Exported).every((version) => 'owner' in { ...version }))
+    return undefined
   const present = await exported(retries, key, ordered)
   if (present !== undefined && stubsOf(present).length === 0) return undefined
   return `this object blocks an instance of ${name}. Import it without "owner" to make it that instance`

@@ -137,7 +137,10 @@ function parseLine(text: string): Record<string, unknown> {
   if (!isPlainObject(line)) throw new ModelError('VALUE_INVALID', 'it is not a JSON object')
   if ('key' in line) parseKey(line.key)
   else if (!('send' in line) && line.halley !== 'export' && line.end !== true)
-    throw new ModelError('VALUE_INVALID', 'it has no "key", and is not the first or last line of an export')
+    throw new ModelError(
+      'VALUE_INVALID',
+      'it has no "key", and is not the first or last line of an export'
+    )
   return line
 }
 
@@ -162,7 +165,9 @@ async function* numberedLines(file: string): AsyncGenerator<NumberedLine[]> {
       `it is longer than ${Math.floor(LINE_BYTES / 2 ** 20)} MiB, and each line has to be one object`
     )
   try {
-    for await (const lines of lineGroupsOf(withShortLines(uncompressed(file), LINE_BYTES, tooLong))) {
+    for await (const lines of lineGroupsOf(
+      withShortLines(uncompressed(file), LINE_BYTES, tooLong)
+    )) {
       const group: NumberedLine[] = []
       for (const line of lines)
         for (const next of line.includes('\r') ? line.split('\r') : [line]) {

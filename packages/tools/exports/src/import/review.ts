@@ -18,7 +18,14 @@ import {
   targetsOf,
   versionsOf
 } from '../undo/classes.ts'
-import { brokenTransfers, INTO_EMPTY, misfits, movedOn, repeatedSteps, showByClass } from '../undo/harm.ts'
+import {
+  brokenTransfers,
+  INTO_EMPTY,
+  misfits,
+  movedOn,
+  repeatedSteps,
+  showByClass
+} from '../undo/harm.ts'
 import { knownLinks, partnersOf, trafficOf } from '../undo/partners.ts'
 import { instancesOf } from '../undo/scope.ts'
 import { classesIfAvailable } from './instances.ts'
@@ -64,7 +71,9 @@ export class Review {
     const before = await this.#before
     // Named keys are compared with their partners, if they have any, and looked up in the file's catalog.
     if (keys.length > 0 && before !== undefined)
-      for await (const line of read(before.ledger.digests.size > 0 ? { keys: [], ordered: true } : CLASSES))
+      for await (const line of read(
+        before.ledger.digests.size > 0 ? { keys: [], ordered: true } : CLASSES
+      ))
         this.#noteContext(line)
     await this.#checkRuns()
     await this.#checkTransfers()
@@ -137,7 +146,12 @@ export class Review {
     const { keys, ordered, ifAbsent } = this.#options
     const object = line.object as Exported
     const isExported = versionsOf(object).every((version) => 'owner' in { ...version })
-    if (!isExported || (keys.length > 0 && !keys.includes(line.key)) || (ordered && !object.ordered)) return
+    if (
+      !isExported ||
+      (keys.length > 0 && !keys.includes(line.key)) ||
+      (ordered && !object.ordered)
+    )
+      return
     this.#contents.add(line)
     if (this.#contents.hashes.size > 0 || this.#contents.hasClasses) {
       this.#before ??= this.#attempt('transfers', () => this.#readCluster(known))
@@ -146,8 +160,13 @@ export class Review {
     if (!object.ordered || ifAbsent) return
     if (line.key === `${RESERVED_PREFIX}releases`)
       await this.#attempt('the page', () => this.#checkPage(object))
-    else if (!this.#hasWarnedOfObjects && MESSAGING.test(object.code ?? '') && !parseStub(object.code))
-      this.#hasWarnedOfObjects = (await this.#attempt('transfers', () => this.#checkObject(object))) !== false
+    else if (
+      !this.#hasWarnedOfObjects &&
+      MESSAGING.test(object.code ?? '') &&
+      !parseStub(object.code)
+    )
+      this.#hasWarnedOfObjects =
+        (await this.#attempt('transfers', () => this.#checkObject(object))) !== false
   }
 
   /** Reads only the classes that the import may concern, as far as those are `known`. */
@@ -175,7 +194,8 @@ export class Review {
   async #checkRuns(): Promise<void> {
     const before = await this.#before
     const isWorkflow = (name: string) =>
-      (this.#catalog.classNamed(name) ?? before?.classes.find((view) => view.name === name))?.isWorkflow
+      (this.#catalog.classNamed(name) ?? before?.classes.find((view) => view.name === name))
+        ?.isWorkflow
     const names = new Set([...this.#contents.classNames, ...this.#contents.hashes.keys()])
     const stays = (key: string) => this.#options.ifAbsent && before?.ledger.digests.has(key)
     const runs = this.#contents.unfinished.filter((key) => isWorkflow(classOf(key)) && !stays(key))
@@ -190,7 +210,9 @@ export class Review {
     const { keys } = this.#contents
     const goesBack = (key: string) =>
       keys.has(key) && !(this.#options.ifAbsent && ledger.digests.has(bareKey(key)))
-    const names = new Set(keys.values().filter(isOrdered).filter(goesBack).map(bareKey).map(classOf))
+    const names = new Set(
+      keys.values().filter(isOrdered).filter(goesBack).map(bareKey).map(classOf)
+    )
     const workflows = classes.filter(({ isWorkflow }) => isWorkflow).map(({ name }) => name)
     const books = compared(this.#saved, ledger, {
       goesBack,

@@ -61,7 +61,8 @@ export class SendsImport {
 
   get summary(): string {
     const { sends, failedSends } = this.counts
-    const kept = failedSends === undefined ? '' : `; ${plural(failedSends, 'failed send')} can be resent`
+    const kept =
+      failedSends === undefined ? '' : `; ${plural(failedSends, 'failed send')} can be resent`
     return (sends === undefined ? '' : `; ${plural(sends, 'send')} will continue`) + kept
   }
 
@@ -78,7 +79,8 @@ export class SendsImport {
         this.#source = line.source
         this.#isRaised = false
         // Even without an ordered object: a lock that was free during the export has had revisions, too.
-        if (line.source.revision !== undefined && (this.#isWhole || this.#hasOrdered)) await this.#raise()
+        if (line.source.revision !== undefined && (this.#isWhole || this.#hasOrdered))
+          await this.#raise()
         continue
       }
       if ('object' in line && 'ordered' in line.object) {
@@ -87,7 +89,8 @@ export class SendsImport {
       }
       // A send, or an object with code, which may have timers. Its rows come before it, in lines with a `part`.
       const mayAct =
-        'send' in line || ('ordered' in line.object && ('code' in line.object || 'part' in line.object))
+        'send' in line ||
+        ('ordered' in line.object && ('code' in line.object || 'part' in line.object))
       if (mayAct && this.#isWhole) this.#pause ??= await this.#takePause()
       if ('send' in line) ('failure' in line.send ? this.#failed : this.#sends).push(line.send)
       else yield line
@@ -110,7 +113,8 @@ export class SendsImport {
     const pause = await HeldCut.take(retries, 'import')
     await named.end()
     if (!resumption?.hasTimers) return pause
-    if (resumption.beforeRepeat === undefined) this.flaws.add(`${RAN}, so their messages may be lost`)
+    if (resumption.beforeRepeat === undefined)
+      this.flaws.add(`${RAN}, so their messages may be lost`)
     else {
       await resumption.beforeRepeat()
       this.isRepeating = true

@@ -97,30 +97,45 @@ export async function storeObjects(
   )
   const objects = skipThrough(options.after, sends.objectsOf(lines), () => sends.isRepeating)
   const stop = stopRequest()
-  const interrupted = stop.requested.then(() => Promise.reject(new CliError('INTERRUPTED', 'interrupted')))
+  const interrupted = stop.requested.then(() =>
+    Promise.reject(new CliError('INTERRUPTED', 'interrupted'))
+  )
   try {
     await Promise.race([upload.all(objects), interrupted])
     await Promise.race([sends.finish(upload.hasKeptOrdered), interrupted])
   } catch (error) {
     sends.abandon()
     if (sends.hasBegun)
-      throw resumable(error, 'some sends may be delivered; import everything again, into an empty cluster')
+      throw resumable(
+        error,
+        'some sends may be delivered; import everything again, into an empty cluster'
+      )
     const { imported } = upload.done
     const after = upload.doneUpTo
     if (after === options.after && imported === 0) throw error
     const resume = after === undefined ? '' : `; to resume, add --after ${quoted(after)}`
-    throw resumable(error, `${plural(imported, 'object')} had been imported${resume}`, { imported, after })
+    throw resumable(error, `${plural(imported, 'object')} had been imported${resume}`, {
+      imported,
+      after
+    })
   } finally {
     stop.dispose()
   }
   const { done } = upload
-  terminal.out(options.json ? JSON.stringify({ ...done, ...sends.counts }) : show(done) + sends.summary)
+  terminal.out(
+    options.json ? JSON.stringify({ ...done, ...sends.counts }) : show(done) + sends.summary
+  )
   if (!options.json) for (const warning of sends.warnings) terminal.err(`halley: ${warning}`)
-  if (done.imported + done.kept + done.expired === 0) terminal.err('halley: there were no objects to import')
+  if (done.imported + done.kept + done.expired === 0)
+    terminal.err('halley: there were no objects to import')
   if (sends.flaws.size > 0)
-    throw new CliError('IMPORT_INCOMPLETE', `what was there is stored, but: ${[...sends.flaws].join('; ')}`, {
-      ...done
-    })
+    throw new CliError(
+      'IMPORT_INCOMPLETE',
+      `what was there is stored, but: ${[...sends.flaws].join('; ')}`,
+      {
+        ...done
+      }
+    )
 }
 
 /** Skips the objects up to this key, if there is one. @param isRepeating whether the ordered objects are wanted all the same */
@@ -142,7 +157,8 @@ async function* objectsAfter(
     if (isFound || (isRepeating() && 'ordered' in object.object)) yield object
     isFound ||= object.key === key && !isRowsPart(object.object)
   }
-  if (!isFound) throw new CliError('KEY_ABSENT', `there is no object ${key} to resume after`, { key })
+  if (!isFound)
+    throw new CliError('KEY_ABSENT', `there is no object ${key} to resume after`, { key })
 }
 
 class Upload {
@@ -227,7 +243,10 @@ class Upload {
   }
 }
 
-export function withLocation(error: unknown, { key, line }: Omit<ObjectToStore, 'object'>): unknown {
+export function withLocation(
+  error: unknown,
+  { key, line }: Omit<ObjectToStore, 'object'>
+): unknown {
   if (!(error instanceof CliError)) return error
   const where = line === undefined ? key : `line ${line} (${key})`
   return reworded(error, `${where}: ${error.message}`, { key, line })

@@ -81,8 +81,10 @@ export function compared(saved: Ledger, now: Ledger, sides: Sides): Books {
     const isCancelled =
       goesBack(send.from) &&
       !now.sends.has(send.send) &&
-      (sides.cancelled?.has(send.send) || (send.isInstance && sides.unreached?.includes(classOf(send.to))))
-    if (crosses(send) && !isCancelled) return settled(send, now.sends.get(send.send), goesBack(send.from))
+      (sides.cancelled?.has(send.send) ||
+        (send.isInstance && sides.unreached?.includes(classOf(send.to))))
+    if (crosses(send) && !isCancelled)
+      return settled(send, now.sends.get(send.send), goesBack(send.from))
     return goesBack(send.from) ? [send] : []
   })
   // A partner may have exchanged messages if it has changed, if a message has reached it since the save, or if it has sent a new one.
@@ -116,12 +118,18 @@ export function isInFlight(send: ExportedSend | undefined): boolean {
  * What to store for a message of which only one end goes back.
  * @param since the same message now. Undefined if it has left the outbox without a trace, which means that it took effect
  */
-function settled(send: ExportedSend, since: ExportedSend | undefined, isSender: boolean): ExportedSend[] {
+function settled(
+  send: ExportedSend,
+  since: ExportedSend | undefined,
+  isSender: boolean
+): ExportedSend[] {
   if (isInFlight(since)) return isSender ? [send] : []
   const error = since?.failure && { code: since.failure.code, message: since.failure.message }
   const answer = since?.answer ?? (error ? { error } : {})
   if (isSender) return send.wantsAnswer ? [{ ...send, answer }] : []
-  return answer.error ? [] : [{ ...send, send: send.send.replace(AGAIN, '') + AGAIN, wantsAnswer: false }]
+  return answer.error
+    ? []
+    : [{ ...send, send: send.send.replace(AGAIN, '') + AGAIN, wantsAnswer: false }]
 }
 
 /** The sends in the lines of an export, and a digest of the state and rows of some ordered objects. */
@@ -145,11 +153,14 @@ export class Ledger {
   /** Adds all present sends and the instances of these classes, by an export that is written nowhere. */
   async addCluster(classes: readonly string[], retries: Retries): Promise<void> {
     const part = { has: () => true, classes }
-    await new Collector(retries, true, part).collect({ write: async (all) => all.forEach(this.#add) })
+    await new Collector(retries, true, part).collect({
+      write: async (all) => all.forEach(this.#add)
+    })
   }
 
   readonly #add = (line: object): void => {
-    if ('send' in line) this.sends.set(String(line.send).replace(/^failed:/, ''), line as ExportedSend)
+    if ('send' in line)
+      this.sends.set(String(line.send).replace(/^failed:/, ''), line as ExportedSend)
     if (!('ordered' in line)) return
     const key = bareKey(markedKeyOf(line))
     if (!this.#isWanted(key)) return

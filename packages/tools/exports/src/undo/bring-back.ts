@@ -28,7 +28,14 @@ import type { ClassView, Disks } from 'halley'
 import { HeldCut } from '../export/cut.ts'
 import { checkImport } from '../import/check.ts'
 import { storeSends } from '../import/sends.ts'
-import { bringBackCode, Contents, classOf, deployedClasses, type Line, markedKeyOf } from './classes.ts'
+import {
+  bringBackCode,
+  Contents,
+  classOf,
+  deployedClasses,
+  type Line,
+  markedKeyOf
+} from './classes.ts'
 import { misfits } from './harm.ts'
 import { holding } from './hold.ts'
 import { type Plan, planOf, showPlan, summaryOf, type Wanted } from './plan.ts'
@@ -87,10 +94,12 @@ export async function bringBack(
     throw new CliError('UNDO_UNSAFE', message, { instances: books.atRisk.length })
   }
   // Without a question, the plan is shown once calls are held, so that it counts all that is lost.
-  if (!options.yes || options.dryRun || (stopsAtRisk && first.risk !== undefined)) showAndCheck(first)
+  if (!options.yes || options.dryRun || (stopsAtRisk && first.risk !== undefined))
+    showAndCheck(first)
   for (const warning of first.warnings) printWarning(terminal, options, warning, 'warning')
   if (options.dryRun) {
-    if (options.json) terminal.out(JSON.stringify({ ...summaryOf(first, contents), changed: false }))
+    if (options.json)
+      terminal.out(JSON.stringify({ ...summaryOf(first, contents), changed: false }))
     return false
   }
   await confirm(command, options, terminal)
@@ -147,7 +156,10 @@ export async function bringBack(
       // They wait again, and may have been delivered by the time this undo is repeated.
       await wanted.save?.note('cancelled', [])
       if ((await pause?.end()) === false)
-        throw new CliError('IMPORT_INCOMPLETE', 'the pause of timers and sends may have ended early')
+        throw new CliError(
+          'IMPORT_INCOMPLETE',
+          'the pause of timers and sends may have ended early'
+        )
       if (plan.release !== undefined) await returnToRelease(options, plan.release)
       return plan
     } catch (error) {
@@ -162,7 +174,8 @@ export async function bringBack(
   const result = { ...summaryOf(done, contents), changed: true }
   terminal.out(options.json ? JSON.stringify(result) : `the ${action} is complete`)
   const isCodeOnly = ({ name }: ClassView) => result.code.some((one) => one.name === name)
-  const codeOnly = result.code.length === 0 ? [] : (await deployedClasses(retries)).filter(isCodeOnly)
+  const codeOnly =
+    result.code.length === 0 ? [] : (await deployedClasses(retries)).filter(isCodeOnly)
   for (const warning of await misfits(codeOnly, 'deploy the newer code again', options, retries))
     printWarning(terminal, options, warning, 'warning')
   return true
@@ -171,9 +184,15 @@ export async function bringBack(
 /** What the plan replaces, as it is now. */
 function scopeOf(plan: Plan) {
   const existing = (views: readonly ClassView[]) =>
-    plan.present.filter(({ name, state }) => state !== 'removing' && views.some((view) => view.name === name))
+    plan.present.filter(
+      ({ name, state }) => state !== 'removing' && views.some((view) => view.name === name)
+    )
   const classes = existing(plan.classes.map(({ view }) => view))
-  return { classes, code: existing(plan.code).filter((view) => !classes.includes(view)), keys: plan.keys }
+  return {
+    classes,
+    code: existing(plan.code).filter((view) => !classes.includes(view)),
+    keys: plan.keys
+  }
 }
 
 function classesThatGoBack({ classes, code, keys, present }: Plan): string[] {
@@ -197,7 +216,9 @@ async function* linesOf({ lines }: Wanted, { goesBack }: Plan): AsyncGenerator<L
 /** Pauses the rollouts that could still reach spared instances (those that the undo leaves alone), and yields the names of their classes. */
 async function* pauseRollouts({ save }: Wanted, { classes, present }: Plan, retries: Retries) {
   for (const { name, isPaused } of present) {
-    const hasSpared = classes.some(({ view, scope }) => view.name === name && scope.spared.length > 0)
+    const hasSpared = classes.some(
+      ({ view, scope }) => view.name === name && scope.spared.length > 0
+    )
     if (!hasSpared || isPaused || save?.about.action !== 'deploy') continue
     // The node refuses if the rollout has ended.
     if (await retries.post(classPath(name, 'pause')).catch(unless('REQUEST_INVALID'))) yield name
@@ -211,7 +232,9 @@ async function checkRoom(lines: AsyncIterable<Line>, retries: Retries): Promise<
   const { disks } = await retries.get<Disks>('/v1/disks')
   const full = disks.filter(({ freeBytes }) => freeBytes < bytes)
   if (full.length === 0) return
-  const rooms = full.map(({ node, freeBytes }) => `the disk of ${node} has ${grouped(freeBytes)} bytes free`)
+  const rooms = full.map(
+    ({ node, freeBytes }) => `the disk of ${node} has ${grouped(freeBytes)} bytes free`
+  )
   const message = `${rooms.join(', ')}, and the objects may need ${grouped(bytes)}; nothing was changed`
   throw new CliError('DISK_FULL', message)
 }
@@ -224,5 +247,6 @@ export async function confirm(
   if (yes) return
   if (terminal.confirm === undefined || json)
     command.error('error: nothing was changed; add --yes to proceed')
-  if (!(await terminal.confirm?.('Continue?'))) throw new CliError('INTERRUPTED', 'nothing was changed')
+  if (!(await terminal.confirm?.('Continue?')))
+    throw new CliError('INTERRUPTED', 'nothing was changed')
 }

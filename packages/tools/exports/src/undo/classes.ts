@@ -15,7 +15,15 @@ import {
   unless,
   withQuery
 } from '@halley/cli-kit'
-import { fromJson, orderedKey, parseStub, RESERVED_PREFIX, sha256, stubOf, type Value } from '@halley/model'
+import {
+  fromJson,
+  orderedKey,
+  parseStub,
+  RESERVED_PREFIX,
+  sha256,
+  stubOf,
+  type Value
+} from '@halley/model'
 import type { ClassView, Inspection, VersionView } from 'halley'
 import type { Remark, SendToStore } from '../import/sends.ts'
 import { isRowsPart, type ObjectToStore } from '../import/store-objects.ts'
@@ -131,7 +139,9 @@ export class Contents {
   /** Undefined unless the class took calls at that time. */
   classNamed(name: string): ClassView | undefined {
     const record = Object.hasOwn(this.#catalog, name) ? this.#catalog[name] : undefined
-    return record?.state === 'current' || record?.state === 'upgrading' ? { ...record, name } : undefined
+    return record?.state === 'current' || record?.state === 'upgrading'
+      ? { ...record, name }
+      : undefined
   }
 
   /** What an import of this class alone stores: its sources, and then its part of the catalog. */
@@ -139,21 +149,29 @@ export class Contents {
     const sources = [...this.sources.values()].filter(({ key }) =>
       record.versions.some(({ hash }) => key.startsWith(SOURCES + hash))
     )
-    return [...sources, { key: `${RESERVED_PREFIX}classes`, ordered: true, value: { [name]: record } }]
+    return [
+      ...sources,
+      { key: `${RESERVED_PREFIX}classes`, ordered: true, value: { [name]: record } }
+    ]
   }
 
   /** @throws CliError FILE_INVALID */
   async source(hash: string): Promise<string> {
     const source = await joined(hash, async (key) => this.sources.get(key))
     if (source !== undefined) return source
-    throw new CliError('FILE_INVALID', `the code with the hash ${hash} is missing, so nothing was changed`)
+    throw new CliError(
+      'FILE_INVALID',
+      `the code with the hash ${hash} is missing, so nothing was changed`
+    )
   }
 }
 
 /** Whether a run with this state continues, or can be resumed (sandbox/src/guest/workflows/formats.d.ts). */
 function isUnfinished(value: unknown): boolean {
   const { state, cleanupError } = Object(value)
-  return state === 'cancelled' ? cleanupError !== undefined : ['running', 'waiting', 'failed'].includes(state)
+  return state === 'cancelled'
+    ? cleanupError !== undefined
+    : ['running', 'waiting', 'failed'].includes(state)
 }
 
 /** The versions in a line. They may be malformed, because a file may be written by hand; the node refuses those. */
@@ -190,7 +208,8 @@ export async function exported(
   ordered: boolean
 ): Promise<Exported | undefined> {
   const path = withQuery('/v1/export', { ordered, key })
-  return (await retries.ask<{ objects: Exported[] }>({ method: 'GET', path, isExport: true })).body.objects[0]
+  return (await retries.ask<{ objects: Exported[] }>({ method: 'GET', path, isExport: true })).body
+    .objects[0]
 }
 
 /** What any client may know of an ordered object. Undefined if it is absent or damaged. */
@@ -239,7 +258,8 @@ export async function bringBackCode(
     // The first target goes to all instances. A second one is the canary.
     for (const [at, { version, hash }] of targetsOf(view).entries()) {
       // A rollback also marks the code that it replaces, so that no later rollback returns to that.
-      const isKnown = at === 0 && now?.versions.find((one) => one.version === version)?.hash === hash
+      const isKnown =
+        at === 0 && now?.versions.find((one) => one.version === version)?.hash === hash
       const path = isKnown
         ? classPath(name, 'rollback')
         : `${classPath(name)}?percent=${at === 0 ? 100 : view.percent}`
@@ -263,14 +283,17 @@ export async function* renumbered(
     }
     const renumber = <T extends { readonly code?: string } | null>(version: T): T => {
       const stub = parseStub(version?.code)
-      const now = stub && present.find(({ hash, version }) => hash === stub.hash && version > stub.version)
+      const now =
+        stub && present.find(({ hash, version }) => hash === stub.hash && version > stub.version)
       return now === undefined ? version : { ...version, code: stubOf(now) }
     }
     const object = line.object as Exported
     const { versions } = object
     yield {
       ...line,
-      object: Array.isArray(versions) ? { ...object, versions: versions.map(renumber) } : renumber(object)
+      object: Array.isArray(versions)
+        ? { ...object, versions: versions.map(renumber) }
+        : renumber(object)
     }
   }
 }

@@ -18,14 +18,16 @@ import type { ClassStatus, ClassView } from 'halley'
 import type { Books } from './books.ts'
 import { classOf } from './classes.ts'
 
-export const INTO_EMPTY = 'a restore of a whole backup into an empty cluster keeps every transfer whole'
+export const INTO_EMPTY =
+  'a restore of a whole backup into an empty cluster keeps every transfer whole'
 
 /** Counts marked keys by class: `2 of shop (such as shop/7)`. */
 export function showByClass(keys: readonly string[]): string {
   const byClass = Map.groupBy(keys.map(bareKey), classOf)
-  return Array.from(byClass, ([name, own]) => `${grouped(own.length)} of ${name} (such as ${own[0]})`).join(
-    ', '
-  )
+  return Array.from(
+    byClass,
+    ([name, own]) => `${grouped(own.length)} of ${name} (such as ${own[0]})`
+  ).join(', ')
 }
 
 export function brokenTransfers({ atRisk }: Books, advice: string): string[] {
@@ -93,7 +95,9 @@ function misfitsIn(
   const some = `${plural(outdated, 'instance')} of ${name}`
   if (failure !== undefined) {
     const lists = indexes.length === 0 ? '' : ', so queries may be incomplete'
-    return [`${some} cannot take its present code${lists} (${failure.id}: ${failure.message}); ${advice}`]
+    return [
+      `${some} cannot take its present code${lists} (${failure.id}: ${failure.message}); ${advice}`
+    ]
   }
   if (outdated > 0) return [`its present code has yet to reach ${some}; ${later}`]
   return indexes

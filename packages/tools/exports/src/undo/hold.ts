@@ -19,7 +19,9 @@ export async function holding<T>(
   work: (renew: () => Promise<unknown>) => Promise<T>
 ): Promise<T> {
   const hold = (body: object) =>
-    Promise.all(names.map((name) => retries.ask({ method: 'POST', path: classPath(name, 'hold'), body })))
+    Promise.all(
+      names.map((name) => retries.ask({ method: 'POST', path: classPath(name, 'hold'), body }))
+    )
   const renew = () => hold({ leaseMs: LEASE_MS, isRenewal: true })
   const warning = (text: string) => (error: unknown) => {
     if (!(error instanceof CliError)) throw error

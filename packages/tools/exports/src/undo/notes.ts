@@ -20,12 +20,20 @@ export function notesOf(
     if (now.state === 'removing') return []
     const saved = code.find(({ name }) => name === now.name)
     if (saved === undefined) return stayingDeploy(now, later, contents, about.at)
-    return [...(about.action === 'deploy' ? furtherDeploy(saved, now) : []), ...earlierHarm(saved, contents)]
+    return [
+      ...(about.action === 'deploy' ? furtherDeploy(saved, now) : []),
+      ...earlierHarm(saved, contents)
+    ]
   })
 }
 
 /** For a class that the undo leaves alone. */
-function stayingDeploy(now: ClassView, later: readonly Save[], contents: Contents, at: number): string[] {
+function stayingDeploy(
+  now: ClassView,
+  later: readonly Save[],
+  contents: Contents,
+  at: number
+): string[] {
   const { name, versions } = now
   // The save of an import may lack the catalog. Only then do two machines' clocks have to be compared.
   const saved = contents.classNamed(name)
@@ -47,7 +55,8 @@ function stayingDeploy(now: ClassView, later: readonly Save[], contents: Content
 /** For a class that has got other code again after the deploy of the save. */
 function furtherDeploy(saved: ClassView, now: ClassView): string[] {
   const first = now.versions.find(({ version }) => version > latestVersion(saved))
-  if (first === undefined || first.hash === now.versions.at(-1)?.hash || hasSameCode(saved, now)) return []
+  if (first === undefined || first.hash === now.versions.at(-1)?.hash || hasSameCode(saved, now))
+    return []
   return [
     `${now.name} was deployed again later (version ${latestVersion(now)}), and that is taken back too; "halley class rollback ${now.name}" takes back only the latest code, and keeps the state`
   ]

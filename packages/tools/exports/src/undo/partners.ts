@@ -53,7 +53,9 @@ interface Mail extends Omit<ClassCode, 'code'> {
 export function possibleLinks(versions: readonly ClassCode[]): string[][] {
   const all = versions.map(mailOf)
   return all.flatMap((sender) =>
-    all.filter((receiver) => maySend(sender, receiver)).map((receiver) => [sender.name, receiver.name])
+    all
+      .filter((receiver) => maySend(sender, receiver))
+      .map((receiver) => [sender.name, receiver.name])
   )
 }
 
@@ -81,7 +83,8 @@ export function partnersOf(names: readonly string[], links: readonly string[][])
 function mailOf({ code, ...version }: ClassCode): Mail {
   const lists = Array.from(code.matchAll(SENDERS), ([, list]) => list)
   // A list is unclear if it is not spelt out, or has "*" or a variable in it.
-  const isUnclear = (list: string | undefined) => list === undefined || /"\*"|[:,[] ?[\w.]+[,\]}]/.test(list)
+  const isUnclear = (list: string | undefined) =>
+    list === undefined || /"\*"|[:,[] ?[\w.]+[,\]}]/.test(list)
   // Every bundle has one onMessage of Halley's own.
   const hasOnMessage = (code.match(/\bonMessage\(/g)?.length ?? 0) > 1
   const calls = Array.from(code.matchAll(SEND), ([, call, to]) => ({ call, to }))

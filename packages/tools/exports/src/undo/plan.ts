@@ -5,12 +5,26 @@
 //   spared    an instance that the undo leaves alone, such as one that never had the deployed version
 //   books     the waiting sends that have to be stored again, and the partners' instances that stay although they may have exchanged messages (`atRisk`)
 
-import { CliError, checkOwner, joinPresent, plural, type Retries, type Target } from '@halley/cli-kit'
+import {
+  CliError,
+  checkOwner,
+  joinPresent,
+  plural,
+  type Retries,
+  type Target
+} from '@halley/cli-kit'
 import { bareKey, isOrdered, orderedKey } from '@halley/model'
 import { type EarlierRelease, earlierRelease } from '@halley/project'
 import type { ClassView } from 'halley'
 import { type Books, booksOf } from './books.ts'
-import { type Contents, classOf, deployedClasses, type Line, showCode, targetsOf } from './classes.ts'
+import {
+  type Contents,
+  classOf,
+  deployedClasses,
+  type Line,
+  showCode,
+  targetsOf
+} from './classes.ts'
 import { brokenTransfers, INTO_EMPTY, movedOn, repeatedSteps } from './harm.ts'
 import { notesOf } from './notes.ts'
 import {
@@ -87,7 +101,9 @@ export async function planOf(
   )
   const senderNames = senders.map(({ name }) => name)
   const links =
-    senders.length === 0 ? [] : await linksOf(save?.about.traffic, contents, named, present, retries)
+    senders.length === 0
+      ? []
+      : await linksOf(save?.about.traffic, contents, named, present, retries)
   const partners = partnersOf(senderNames, links)
   // A workflow never goes back, because its runs would repeat their requests.
   const mayGoBack = (name: string) => !now(name)?.isWorkflow && hasWhole(wanted, contents, name)
@@ -102,7 +118,10 @@ export async function planOf(
   ]
   const code = await savedClasses(contents, [...new Set(earlier)])
   // The classes whose instances go back. A partner that is newer than the save loses all of them.
-  const whole = [...named, ...joining.flatMap((name) => contents.classNamed(name) ?? now(name) ?? [])]
+  const whole = [
+    ...named,
+    ...joining.flatMap((name) => contents.classNamed(name) ?? now(name) ?? [])
+  ]
   for (const view of new Set([...code, ...whole])) {
     await checkOwner(options, `the class ${view.name}`, now(view.name)?.owner)
     checkKind(view, now(view.name))
@@ -123,19 +142,23 @@ export async function planOf(
   const classes: Plan['classes'][number][] = []
   for (const view of whole)
     classes.push({ view, scope: await scopeOf(view, now(view.name), contents, sparing, retries) })
-  const goesBack = (key: string): boolean => keys.has(key) || classes.some(({ scope }) => scope.has(key))
+  const goesBack = (key: string): boolean =>
+    keys.has(key) || classes.some(({ scope }) => scope.has(key))
   const isWhole = (name: string) =>
     classes.some(({ view, scope }) => view.name === name && scope.spared.length === 0)
   const staying = partners.filter((name) => !isWhole(name))
   const workflows = senders.filter(({ isWorkflow }) => isWorkflow).map(({ name }) => name)
-  const unreached = present.flatMap(({ name, ordered }) => (ordered && !partners.includes(name) ? name : []))
+  const unreached = present.flatMap(({ name, ordered }) =>
+    ordered && !partners.includes(name) ? name : []
+  )
   const books = await booksOf(
     wanted.lines(),
     { goesBack, staying, unreached, workflows, cancelled: await save?.noted('cancelled') },
     senders.length > 0,
     retries
   )
-  const isIdle = keys.size === 0 && classes.every(({ scope }) => scope.restored + scope.deleted.length === 0)
+  const isIdle =
+    keys.size === 0 && classes.every(({ scope }) => scope.restored + scope.deleted.length === 0)
   const flaw = partners.length > 0 ? save?.about.flaw : undefined
   const runs = contents.unfinished.filter(
     (key) => workflows.includes(classOf(key)) && goesBack(orderedKey(key))
@@ -167,8 +190,13 @@ async function linksOf(
   if (counted && now) return linksSince(counted, now)
   const saved: ClassCode[] = []
   for (const view of classes.filter(({ ordered }) => ordered))
-    for (const { hash } of targetsOf(view)) saved.push({ ...view, code: await contents.source(hash) })
-  const since = await runningCode(present, retries, ({ name }) => contents.classNamed(name)?.stable ?? 0)
+    for (const { hash } of targetsOf(view))
+      saved.push({ ...view, code: await contents.source(hash) })
+  const since = await runningCode(
+    present,
+    retries,
+    ({ name }) => contents.classNamed(name)?.stable ?? 0
+  )
   return possibleLinks([...saved, ...since])
 }
 
@@ -180,7 +208,9 @@ function hasWhole({ save }: Wanted, contents: Contents, name: string): boolean {
 }
 
 function riskOf(books: Books, mayGoBack: (name: string) => boolean): string | undefined {
-  const fixed = [...new Set(books.atRisk.map(bareKey).map(classOf))].filter((name) => !mayGoBack(name))
+  const fixed = [...new Set(books.atRisk.map(bareKey).map(classOf))].filter(
+    (name) => !mayGoBack(name)
+  )
   const advice =
     fixed.length === 0
       ? '--all takes them back too, which keeps every transfer whole and loses their later writes'
@@ -216,7 +246,11 @@ export function summaryOf(plan: Plan, { at }: Contents) {
   const { classes, code, present, keys, absent, release, books, risk, notes } = plan
   const codeOf = (view: ClassView) => {
     const now = present.find(({ name }) => name === view.name)
-    return { name: view.name, code: showCode(view, now), ...(view.isWorkflow && { isWorkflow: true }) }
+    return {
+      name: view.name,
+      code: showCode(view, now),
+      ...(view.isWorkflow && { isWorkflow: true })
+    }
   }
   return {
     at,
@@ -244,7 +278,9 @@ export function showPlan(title: string, summary: ReturnType<typeof summaryOf>): 
   const since = at === undefined ? 'then' : new Date(at).toISOString()
   return joinPresent([
     `${title}:`,
-    ...classes.map((one) => `  ${one.name}: ${one.code}; ${counts(one, 'instance')}${others(one.spared)}`),
+    ...classes.map(
+      (one) => `  ${one.name}: ${one.code}; ${counts(one, 'instance')}${others(one.spared)}`
+    ),
     ...code.map(
       (one) =>
         `  ${one.name}: ${one.code}; ${one.isWorkflow ? 'runs that have begun keep their code and their state' : 'its instances keep their state'}`

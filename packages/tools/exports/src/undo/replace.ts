@@ -53,7 +53,9 @@ export async function replaceObjects(
   const deployed = await deployedClasses(retries)
   const newer = new Set([...plan.absent, ...plan.books.senders])
   // A call that began before the hold may have created an instance since the plan.
-  for (const view of deployed.filter(({ name }) => plan.classes.some(({ view }) => view.name === name)))
+  for (const view of deployed.filter(({ name }) =>
+    plan.classes.some(({ view }) => view.name === name)
+  ))
     for (const key of (await instancesOf(view, retries)).versions.keys()) newer.add(key)
   const gone = [...newer].filter((key) => plan.goesBack(key) && !contents.keys.has(key))
   const kept = new Set<string>()
@@ -85,11 +87,17 @@ export async function replaceObjects(
  * Deletes an object without running onDelete, which could refuse or send. It first becomes a plain value, which expires if the command is killed.
  * @returns false if it does not meet `ifMatch`
  */
-async function erase(marked: string, ifMatch: string | null | undefined, retries: Retries): Promise<boolean> {
+async function erase(
+  marked: string,
+  ifMatch: string | null | undefined,
+  retries: Retries
+): Promise<boolean> {
   const [key, ordered] = [bareKey(marked), isOrdered(marked)]
   const expiresAt = Math.round(wallMs()) + ERASED_MS
   const body = { key, ...(ordered && { ordered }), value: null, expiresAt, ifMatch }
-  const stored = await retries.post('/v1/import?whileHeld=true', body).catch(unless('PRECONDITION_FAILED'))
+  const stored = await retries
+    .post('/v1/import?whileHeld=true', body)
+    .catch(unless('PRECONDITION_FAILED'))
   if (stored === undefined) return false
   const condition = ifMatch === undefined ? {} : { ifMatch: String(stored.context) }
   const path = withQuery(objectPath(key, '', ordered), condition)
@@ -97,7 +105,10 @@ async function erase(marked: string, ifMatch: string | null | undefined, retries
   return true
 }
 
-async function forEach(keys: readonly string[], work: (key: string) => Promise<void>): Promise<void> {
+async function forEach(
+  keys: readonly string[],
+  work: (key: string) => Promise<void>
+): Promise<void> {
   for (let at = 0; at < keys.length; at += CONCURRENCY)
     await Promise.all(keys.slice(at, at + CONCURRENCY).map(work))
 }

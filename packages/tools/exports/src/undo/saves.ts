@@ -34,7 +34,14 @@ import type { ClassView, ExportedSend, Status } from 'halley'
 import { Collector, type Part } from '../export/collect.ts'
 import { openOutput } from '../export/write.ts'
 import { isInFlight } from './books.ts'
-import { CATALOG_KEY, classOf, deployedClasses, inspected, markedKeyOf, sourceHashOf } from './classes.ts'
+import {
+  CATALOG_KEY,
+  classOf,
+  deployedClasses,
+  inspected,
+  markedKeyOf,
+  sourceHashOf
+} from './classes.ts'
 import { type ClassCode, knownLinks, partnersOf, type Traffic, trafficOf } from './partners.ts'
 import { isInstanceOf } from './scope.ts'
 
@@ -125,7 +132,8 @@ export class Save {
   async keys(): Promise<Set<string>> {
     const keys = new Set<string>()
     if (existsSync(this.#keysFile))
-      for await (const line of linesOf(bytesOf(this.#keysFile))) if (line !== '') keys.add(JSON.parse(line))
+      for await (const line of linesOf(bytesOf(this.#keysFile)))
+        if (line !== '') keys.add(JSON.parse(line))
     return keys
   }
 
@@ -183,7 +191,12 @@ async function readJson<Content>(file: string): Promise<Content | undefined> {
   try {
     return JSON.parse(await readForParsing(file, parsedBytesOf))
   } catch (error) {
-    throw new CliError('FILE_UNREADABLE', `cannot read ${file}: ${(error as Error).message}`, { file }, error)
+    throw new CliError(
+      'FILE_UNREADABLE',
+      `cannot read ${file}: ${(error as Error).message}`,
+      { file },
+      error
+    )
   }
 }
 
@@ -208,8 +221,19 @@ export async function saveFirst(
   const at = wallMs()
   const namesOf = (views: readonly ClassView[] = []) => views.map(({ name }) => name)
   const [classes, code] = [namesOf(scope.classes), namesOf(scope.code)]
-  const about = { action, at, cluster: await clusterOf(options, retries), classes, code, objects: 0 }
-  const save = new Save(options.saves, `${new Date(at).toISOString().replace(/[:.]/g, '-')}-${action}`, about)
+  const about = {
+    action,
+    at,
+    cluster: await clusterOf(options, retries),
+    classes,
+    code,
+    objects: 0
+  }
+  const save = new Save(
+    options.saves,
+    `${new Date(at).toISOString().replace(/[:.]/g, '-')}-${action}`,
+    about
+  )
   try {
     await mkdir(save.folder, { recursive: true, mode: 0o700 })
     // The objects may be private, and the folder may lie in a repository.
@@ -230,7 +254,8 @@ export async function saveFirst(
       terminal.out(`saved ${plural(objects, 'object')} first; "${undo}" takes this ${action} back`)
   } catch (error) {
     await save.discard()
-    const cause = error instanceof Error && 'syscall' in error ? unwritable(save.folder, error) : error
+    const cause =
+      error instanceof Error && 'syscall' in error ? unwritable(save.folder, error) : error
     if (!hasCode(cause, ...NEVER_SAVED))
       throw resumable(
         cause,
@@ -251,7 +276,8 @@ export async function digestOf(scope: Scope, isWanted: (key: string) => boolean,
   let sum = 0n
   const write = async (lines: readonly object[]): Promise<void> => {
     for (const line of lines)
-      if ('key' in line && isWanted(markedKeyOf(line))) sum += BigInt(`0x${sha256(jsonBytesOf(line))}`)
+      if ('key' in line && isWanted(markedKeyOf(line)))
+        sum += BigInt(`0x${sha256(jsonBytesOf(line))}`)
   }
   await new Collector(retries, ordered, part).collect({ write }).catch(unless(...NEVER_SAVED))
   return sum
@@ -288,7 +314,10 @@ async function partnersIn(
   const traffic = await trafficOf(retries)
   if (keys === 'unknown') return { partners: present, traffic }
   const partners = partnersOf([...names], await knownLinks(present, traffic, retries, coming))
-  return { partners: present.filter(({ name, ordered }) => ordered && partners.includes(name)), traffic }
+  return {
+    partners: present.filter(({ name, ordered }) => ordered && partners.includes(name)),
+    traffic
+  }
 }
 
 async function write(file: string, scope: Scope, retries: Retries, terminal: Terminal) {

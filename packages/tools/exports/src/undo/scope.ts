@@ -68,7 +68,12 @@ export async function scopeOf(
 }
 
 /** The versions above `after` that a rollout has brought to this key, or would have, and whose code is not `hash`. */
-function otherVersions(now: ClassView, key: string, after: number, hash: string | undefined): number[] {
+function otherVersions(
+  now: ClassView,
+  key: string,
+  after: number,
+  hash: string | undefined
+): number[] {
   const numbers = Array.from({ length: latestVersion(now) - after }, (_, at) => after + 1 + at)
   return numbers.filter((number) => {
     const version = now.versions.find((one) => one.version === number)

@@ -14,7 +14,13 @@ import {
 import { classFieldsOf, TRIAL_PAYLOAD } from '@halley/objects'
 import { type Compiled, isDeployed, withSandbox } from '@halley/project'
 import type { ClassView } from 'halley'
-import { type Contents, deployedClasses, deployedSource, hasSameCode, targetsOf } from './classes.ts'
+import {
+  type Contents,
+  deployedClasses,
+  deployedSource,
+  hasSameCode,
+  targetsOf
+} from './classes.ts'
 import { checkWritable, NEVER_SAVED, type SaveOptions, saveFirst } from './saves.ts'
 
 /** Whether a class has an onUpgrade; in doubt, yes. It runs the code, as ordered/classes/src/classes/changes.ts does, since the handler may be inherited. */
@@ -25,7 +31,12 @@ async function hasOnUpgrade(code: string): Promise<boolean> {
   const { evaluate } = await import('halley/internal')
   const source = withCurrentUpgrade(code)
   const trial = {
-    ...{ key: orderedKey('class/trial'), attachments: NO_ATTACHMENTS, source, hash: sha256(source) },
+    ...{
+      key: orderedKey('class/trial'),
+      attachments: NO_ATTACHMENTS,
+      source,
+      hash: sha256(source)
+    },
     ...{ caller: { id: 'trial' }, time: 0, seed: () => 'trial' },
     ...{ payload: encodeValue(TRIAL_PAYLOAD), incoming: encodeValue({}) }
   }
@@ -47,7 +58,8 @@ async function classesToSave(all: readonly Compiled[], options: DeployOptions, r
     if (view === undefined || isDeployed(one, view, options.percent)) continue
     if (!(await hasOnUpgrade(one.code))) code.push(view)
     // The save of a deploy that changes nothing would hide the one before it.
-    else if (!isDeployed(await asStored(one, view, retries), view, options.percent)) classes.push(view)
+    else if (!isDeployed(await asStored(one, view, retries), view, options.percent))
+      classes.push(view)
   }
   return { classes, code }
 }
@@ -57,7 +69,9 @@ async function asStored(one: Compiled, view: ClassView, retries: Retries): Promi
   const hash = view.versions.at(-1)?.hash
   if (hash === undefined || warningsIn(one.code).length === 0) return one
   const code = await deployedSource(retries, hash).catch(unless(...NEVER_SAVED))
-  return code !== undefined && withoutWarnings(code) === withoutWarnings(one.code) ? { ...one, code } : one
+  return code !== undefined && withoutWarnings(code) === withoutWarnings(one.code)
+    ? { ...one, code }
+    : one
 }
 
 /** For a dry run: checks that the deploy could make its save, and says what that would be. @throws CliError FILE_UNWRITABLE */
@@ -71,7 +85,8 @@ export async function trySave(
   if (classes.length === 0) return
   await checkWritable(options.saves)
   const names = classes.map(({ name }) => name).join(', ')
-  if (!options.json) terminal.out(`the instances of ${names} would be saved first, in ${options.saves}`)
+  if (!options.json)
+    terminal.out(`the instances of ${names} would be saved first, in ${options.saves}`)
 }
 
 /** Runs a deploy. If it has an onUpgrade, the instances of those classes are saved first, and the code of all that it changes. */

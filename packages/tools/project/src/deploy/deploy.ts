@@ -31,7 +31,10 @@ export interface Deployed extends Compiled {
  * @param chosenName of a single file. Default: each is named after its file
  * @throws CliError CODE_INVALID, FILE_UNREADABLE, FILE_INVALID; with `details.isMisnamed` if a file is no class, or cannot have its name
  */
-export async function compileAll(files: readonly string[], chosenName?: string): Promise<Compiled[]> {
+export async function compileAll(
+  files: readonly string[],
+  chosenName?: string
+): Promise<Compiled[]> {
   const compiled: Compiled[] = []
   for (const file of new Set(files)) {
     const misnamed = (why: string) => new CliError('FILE_INVALID', why, { file, isMisnamed: true })
@@ -42,9 +45,12 @@ export async function compileAll(files: readonly string[], chosenName?: string):
       )
     const name = chosenName ?? nameOfFile(file)
     if (name === undefined)
-      throw misnamed(`a class cannot be named after ${file}; rename it, or deploy it alone and give --name`)
+      throw misnamed(
+        `a class cannot be named after ${file}; rename it, or deploy it alone and give --name`
+      )
     const namesake = compiled.find((other) => other.name === name)
-    if (namesake !== undefined) throw misnamed(`${namesake.file} and ${file} would both be the class ${name}`)
+    if (namesake !== undefined)
+      throw misnamed(`${namesake.file} and ${file} would both be the class ${name}`)
     compiled.push({ file, name, code })
   }
   return compiled
@@ -61,7 +67,11 @@ function keeps(view: ClassView, hash: string | undefined, percent: number): bool
 }
 
 /** Finds what is new or changed, and has the node check each such class in a dry run. @throws CliError the first refusal */
-export async function plan(all: readonly Compiled[], cluster: Cluster, percent = 100): Promise<Plan[]> {
+export async function plan(
+  all: readonly Compiled[],
+  cluster: Cluster,
+  percent = 100
+): Promise<Plan[]> {
   const present = new Map((await cluster.list()).map((view) => [view.name, view]))
   const plans: Plan[] = []
   for (const one of all) {
@@ -85,15 +95,24 @@ export async function plan(all: readonly Compiled[], cluster: Cluster, percent =
 }
 
 /** Deploys one after the other. @throws CliError that names what was deployed before it */
-export async function apply(all: readonly Compiled[], cluster: Cluster, percent = 100): Promise<Deployed[]> {
+export async function apply(
+  all: readonly Compiled[],
+  cluster: Cluster,
+  percent = 100
+): Promise<Deployed[]> {
   const deployed: Deployed[] = []
   const listed = (label: string, some: readonly Compiled[]) =>
     some.length === 0 ? [] : [`${label}: ${some.map(({ file }) => file).join(', ')}`]
   for (const [at, one] of all.entries()) {
-    const view = await cluster.deploy(one.name, { code: one.code, percent }).catch((error: unknown) => {
-      const others = [...listed('already deployed', deployed), ...listed('not tried', all.slice(at + 1))]
-      throw refusal(one.file, error, others)
-    })
+    const view = await cluster
+      .deploy(one.name, { code: one.code, percent })
+      .catch((error: unknown) => {
+        const others = [
+          ...listed('already deployed', deployed),
+          ...listed('not tried', all.slice(at + 1))
+        ]
+        throw refusal(one.file, error, others)
+      })
     deployed.push({ ...one, view })
   }
   return deployed

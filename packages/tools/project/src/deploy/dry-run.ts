@@ -44,9 +44,18 @@ export async function dryRun(
   const results = []
   for (const plan of plans) {
     const { name, file, change, view } = plan
-    const { next, ...tried } = change === 'changed' ? await tryAll(plan, cluster, options, terminal) : NOTHING
+    const { next, ...tried } =
+      change === 'changed' ? await tryAll(plan, cluster, options, terminal) : NOTHING
     const { newMethods = [], warnings = [] } = view
-    results.push({ name, file, change, newMethods, warnings, ...tried, isSample: next !== undefined })
+    results.push({
+      name,
+      file,
+      change,
+      newMethods,
+      warnings,
+      ...tried,
+      isSample: next !== undefined
+    })
     if (options.json) continue
     terminal.out(show(plan, tried, next !== undefined))
     for (const line of showWarnings([...warnings, ...duplicateWarnings(tried)])) terminal.err(line)
@@ -62,7 +71,8 @@ export async function dryRun(
     ...(outdated === 0 ? [] : [`the upgrade would fail for ${plural(outdated, 'instance')}`]),
     ...(unindexed === 0 ? [] : [`queries would miss ${plural(unindexed, 'instance')}`])
   ]
-  if (harms.length > 0) throw new CliError('UPGRADE_FAILED', harms.join(', and '), { outdated, unindexed })
+  if (harms.length > 0)
+    throw new CliError('UPGRADE_FAILED', harms.join(', and '), { outdated, unindexed })
   reportMissing(terminal, results)
 }
 
@@ -95,7 +105,10 @@ async function tryAll(
         ({ what, change }) => `${change} ${what}`
       ),
       failures: merged([...sum.failures, ...page.failures], ({ message }) => message),
-      duplicates: merged([...(sum.duplicates ?? []), ...(page.duplicates ?? [])], ({ index }) => index),
+      duplicates: merged(
+        [...(sum.duplicates ?? []), ...(page.duplicates ?? [])],
+        ({ index }) => index
+      ),
       skipped: [...sum.skipped, ...page.skipped],
       silent: [...sum.silent, ...page.silent]
     }
@@ -111,7 +124,10 @@ function merged<T extends { readonly instances: number }>(
   kindOf: (one: T) => string
 ): T[] {
   return [...Map.groupBy(all, kindOf).values()]
-    .map((same) => ({ ...(same[0] as T), instances: same.reduce((sum, one) => sum + one.instances, 0) }))
+    .map((same) => ({
+      ...(same[0] as T),
+      instances: same.reduce((sum, one) => sum + one.instances, 0)
+    }))
     .sort((a, b) => b.instances - a.instances)
 }
 
@@ -121,11 +137,17 @@ function show({ name, file, change, view }: Plan, result: TriedUpgrade, isSample
   if (view.isWorkflow)
     return `${name} would get version ${latestVersion(view)} from ${file}; runs that have begun keep their code`
   const { tried, changed, failed, differences, failures, unindexed } = result
-  const opened = view.newMethods?.length ? `; clients could then call ${view.newMethods.join(', ')}` : ''
+  const opened = view.newMethods?.length
+    ? `; clients could then call ${view.newMethods.join(', ')}`
+    : ''
   const missing = unindexed ? `, ${grouped(unindexed)} would be missing from an index` : ''
   const shownFailures = failures.slice(0, SHOWN_FAILURES)
   const rows = [
-    ...differences.map((one) => [grouped(one.instances), `${one.what}: ${one.change}`, showExample(one)]),
+    ...differences.map((one) => [
+      grouped(one.instances),
+      `${one.what}: ${one.change}`,
+      showExample(one)
+    ]),
     ...shownFailures.map((one) => [
       grouped(one.instances),
       `fails: ${one.code}`,
@@ -149,7 +171,8 @@ function duplicateWarnings({ duplicates = [] }: TriedUpgrade): string[] {
 }
 
 function gapsOf({ skipped, unfinished = [] }: TriedUpgrade): string[] {
-  const naming = (ids: readonly string[], why: string) => ids.length > 0 && `${why}: ${ids.join(', ')}`
+  const naming = (ids: readonly string[], why: string) =>
+    ids.length > 0 && `${why}: ${ids.join(', ')}`
   return [
     naming(skipped, 'not tried, because their rows take over 64 MiB'),
     naming(unfinished, 'tried only in part, because their migrations take over 2,000 steps')

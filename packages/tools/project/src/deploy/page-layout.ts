@@ -1,7 +1,12 @@
 // Arranges the files of a project's built web page as the nodes store them: below the page's base path, and with its settings in one more
 // file.
 
-import { HEADERS_FILE, HeaderRules, PAGE_SETTINGS_FILE, type PageSettings } from '@halley/class-model'
+import {
+  HEADERS_FILE,
+  HeaderRules,
+  PAGE_SETTINGS_FILE,
+  type PageSettings
+} from '@halley/class-model'
 import { checkedText } from '../files.ts'
 import { baseOf, missingLinks } from '../page-base.ts'
 
@@ -28,7 +33,9 @@ export function layOut(
   hashed: readonly string[]
 ): { contents: Contents; notes: string[] } {
   const files = new Map(built)
-  const rules = new HeaderRules(checkedText(files.get(HEADERS_FILE) ?? Buffer.alloc(0), HEADERS_FILE))
+  const rules = new HeaderRules(
+    checkedText(files.get(HEADERS_FILE) ?? Buffer.alloc(0), HEADERS_FILE)
+  )
   files.delete(HEADERS_FILE)
   // A build without prerendered pages may have only 200.html, the fallback for all its routes.
   const index = (files.get('index.html') ?? files.get('200.html')) as Buffer
@@ -52,10 +59,14 @@ export function layOut(
   const missing = missingLinks(index.toString(), base, has)
   const uncached = [...files.keys()].find(
     (path) =>
-      hashed.length === 0 && LOOKS_HASHED.test(path) && !('cache-control' in rules.headersFor([path], base))
+      hashed.length === 0 &&
+      LOOKS_HASHED.test(path) &&
+      !('cache-control' in rules.headersFor([path], base))
   )
   const notes = [
-    chosenBase === undefined && base !== '' && `the page is served at /${base}, which its links name`,
+    chosenBase === undefined &&
+      base !== '' &&
+      `the page is served at /${base}, which its links name`,
     missing.length > 0 &&
       `index.html links to /${missing.slice(0, 5).join(', /')}, which the page lacks; if it was built for another base than /${base}, set "halley.base"`,
     uncached !== undefined &&

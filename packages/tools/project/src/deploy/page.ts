@@ -32,24 +32,34 @@ export async function buildPage(project: string): Promise<Page | undefined> {
   if (build !== undefined) await run(build, project)
   const folder = join(project, page)
   const invalid = (why: string) =>
-    new CliError('FILE_INVALID', `the page's folder ${folder} ${why}; nothing was deployed`, { file: folder })
+    new CliError('FILE_INVALID', `the page's folder ${folder} ${why}; nothing was deployed`, {
+      file: folder
+    })
   if (!existsSync(folder))
     throw invalid('does not exist. Build the page first, or name its command in "halley.build"')
   // Everything in the folder becomes public.
   if (['package.json', 'node_modules'].some((name) => existsSync(join(folder, name))))
-    throw invalid('is a project, whose sources and secrets would be published. Name the output of its build')
+    throw invalid(
+      'is a project, whose sources and secrets would be published. Name the output of its build'
+    )
   try {
     const found = await filesIn(folder, await realpath(folder), invalid)
     if (!found.some(({ path }) => path === 'index.html' || path === '200.html'))
       throw invalid('has no index.html')
     checkPageSize(found)
     const built = new Map<string, Buffer>()
-    for (const { file, path } of found) built.set(path, await readWhole(file, PAGE_LIMITS.fileBytes))
+    for (const { file, path } of found)
+      built.set(path, await readWhole(file, PAGE_LIMITS.fileBytes))
     const { contents, notes } = layOut(built, base, await hashedIn(folder))
     return { ...cut(contents), notes }
   } catch (error) {
     if (!(error instanceof Error && 'syscall' in error)) throw error
-    throw new CliError('FILE_UNREADABLE', `cannot read the page: ${error.message}`, { file: folder }, error)
+    throw new CliError(
+      'FILE_UNREADABLE',
+      `cannot read the page: ${error.message}`,
+      { file: folder },
+      error
+    )
   }
 }
 
@@ -58,7 +68,9 @@ async function run(command: string, folder: string): Promise<void> {
   const name = Object.keys(process.env).find((one) => one.toUpperCase() === 'PATH') ?? 'PATH'
   // Puts node_modules/.bin of this folder and all above it on the PATH, as npm does for a script. A workspace's packages lie further up.
   const above = resolve(folder).split(sep)
-  const bins = above.map((_, at) => [...above.slice(0, above.length - at), 'node_modules', '.bin'].join(sep))
+  const bins = above.map((_, at) =>
+    [...above.slice(0, above.length - at), 'node_modules', '.bin'].join(sep)
+  )
   const env = { ...process.env, [name]: [...bins, process.env[name]].join(delimiter) }
   const [code, signal] = await once(
     spawn(command, { cwd: folder, env, shell: true, stdio: ['ignore', 2, 2] }),

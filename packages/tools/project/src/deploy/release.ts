@@ -35,18 +35,27 @@ export function ownerOf(releases: readonly Release[]): string | undefined {
   return releases.findLast(({ owner }) => owner !== undefined)?.owner
 }
 
-export async function upload(target: Target, { files, pieces }: Page, terminal: Terminal): Promise<void> {
+export async function upload(
+  target: Target,
+  { files, pieces }: Page,
+  terminal: Terminal
+): Promise<void> {
   const post = (step: string, body: object) =>
     ask(target, { method: 'POST', path: `${RELEASES_PATH}/${step}`, body, isOneOfMany: true })
   const missing = (await post('missing', { page: files })).body.missing as string[]
   try {
     await eachOf(missing.entries(), { atOnce: WIDTH, onFailure: 'abandon' }, ([at, hash]) => {
-      terminal.status?.(`uploading the page: ${grouped(at + 1)} of ${plural(missing.length, 'piece')}`)
+      terminal.status?.(
+        `uploading the page: ${grouped(at + 1)} of ${plural(missing.length, 'piece')}`
+      )
       return post('pieces', { piece: pieces.get(hash)?.toString('base64') })
     })
   } catch (error) {
     if (!(error instanceof CliError)) throw error
-    throw reworded(error, `the page could not be uploaded, so nothing was deployed: ${error.message}`)
+    throw reworded(
+      error,
+      `the page could not be uploaded, so nothing was deployed: ${error.message}`
+    )
   } finally {
     terminal.status?.('')
   }
@@ -77,7 +86,8 @@ export async function earlierRelease(
   const inForce = releases.filter((one) => !one.isRolledBack)
   const current = inForce.at(-1)
   if (current === undefined || !(await mayChange(target, ownerOf(releases)))) return undefined
-  const hashIn = (release: Release, name: string) => release.classes.find((one) => one.name === name)?.hash
+  const hashIn = (release: Release, name: string) =>
+    release.classes.find((one) => one.name === name)?.hash
   const named = classes.filter(({ name }) => hashIn(current, name) !== undefined)
   const fits = (release: Release): boolean =>
     named.every(
@@ -96,6 +106,9 @@ export async function returnToRelease(target: Target, { number }: EarlierRelease
   await postJson(target, `${RELEASES_PATH}?returnTo=${number}`, {}).catch(unless('NOT_OWNER'))
 }
 
-export function showPage({ files, bytes }: Pick<NonNullable<Release['page']>, 'files' | 'bytes'>): string {
+export function showPage({
+  files,
+  bytes
+}: Pick<NonNullable<Release['page']>, 'files' | 'bytes'>): string {
   return `${plural(files, 'file')}, ${grouped(Math.ceil(bytes / 1_000))} KB`
 }

@@ -2,7 +2,14 @@
 // one of its files is saved.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { CliError, indexNames, latestVersion, nameOfFile, printableLine, showWarnings } from '@halley/cli-kit'
+import {
+  CliError,
+  indexNames,
+  latestVersion,
+  nameOfFile,
+  printableLine,
+  showWarnings
+} from '@halley/cli-kit'
 import type { Classes } from 'halley'
 import { codeFilesOf, type Project, placesOf } from '../files.ts'
 import { Saves, savedCode } from '../trial/saved-code.ts'
@@ -24,7 +31,10 @@ export async function keepDeployed(
   const deploy = async (file: string, code: string | CliError): Promise<void> => {
     if (code instanceof CliError) {
       if (existsSync(file)) throw code
-      return events.removed(printableLine(`${file} is gone; what it has deployed keeps running`), file)
+      return events.removed(
+        printableLine(`${file} is gone; what it has deployed keeps running`),
+        file
+      )
     }
     const name = nameOfFile(file)
     const holder = fileByName.get(name ?? '') ?? file
@@ -35,7 +45,9 @@ export async function keepDeployed(
     }
     fileByName.set(name, file)
     const view = await classes.deploy(name, { code })
-    const opened = view.newMethods?.length ? `; clients can now call ${view.newMethods.join(', ')}` : ''
+    const opened = view.newMethods?.length
+      ? `; clients can now call ${view.newMethods.join(', ')}`
+      : ''
     const report = (line: string): void => events.deployed(printableLine(line), file)
     const kind = view.isWorkflow ? 'the workflow ' : ''
     report(`deployed ${file} as ${kind}${name}, version ${latestVersion(view)}${opened}`)
@@ -59,11 +71,13 @@ export async function keepDeployed(
   }
   const followNew = async (): Promise<void> => {
     // `watch` takes a file and watches its folder. With `ofAnyFile`, the file's name does not matter.
-    for (const { path, isFolder } of await placesOf(project)) if (isFolder) saves.watch(join(path, 'any'))
+    for (const { path, isFolder } of await placesOf(project))
+      if (isFolder) saves.watch(join(path, 'any'))
     for (const file of await codeFilesOf(project)) if (!followed.has(file)) await follow(file)
   }
   const scan = async (): Promise<void> => {
-    for (await saves.next(); !end.signal.aborted; await saves.next()) await followNew().catch(onError)
+    for (await saves.next(); !end.signal.aborted; await saves.next())
+      await followNew().catch(onError)
   }
 
   saves.ofAnyFile = true

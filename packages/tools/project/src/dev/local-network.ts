@@ -1,7 +1,13 @@
 // The network of `halley dev`: three real nodes in this process, on loopback. So an application meets replication, quorums and forwarded
 // calls as it will in production.
 import { join } from 'node:path'
-import { type CreateNodeOptions, createNode, type HalleyNode, type Logged, type ObjectStore } from 'halley'
+import {
+  type CreateNodeOptions,
+  createNode,
+  type HalleyNode,
+  type Logged,
+  type ObjectStore
+} from 'halley'
 
 const NAMES = ['node-1', 'node-2', 'node-3']
 
@@ -12,7 +18,10 @@ const TUNING = { orderedGroups: 2 }
  * Returns the first node, which stands for the network: it shows the logs of all, and stops all.
  * @param options `data` gets a folder for each node
  */
-export async function startLocalNetwork({ data, ...options }: CreateNodeOptions): Promise<HalleyNode> {
+export async function startLocalNetwork({
+  data,
+  ...options
+}: CreateNodeOptions): Promise<HalleyNode> {
   const nodes: HalleyNode[] = []
   const stop = async (): Promise<void> => void (await Promise.all(nodes.map((node) => node.stop())))
   try {

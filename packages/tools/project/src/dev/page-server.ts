@@ -72,7 +72,12 @@ export class PageServer {
   /** The `_headers` file as it was last read. Its problems are printed once, too. */
   #headersFile = { text: '', rules: new HeaderRules('') }
 
-  constructor(folder: string, settings: Settings, signIn: SignIn, onError: (error: unknown) => void) {
+  constructor(
+    folder: string,
+    settings: Settings,
+    signIn: SignIn,
+    onError: (error: unknown) => void
+  ) {
     this.#folder = resolve(folder)
     this.#settings = settings
     this.#signIn = signIn
@@ -93,11 +98,13 @@ export class PageServer {
 
   /** @returns the port @throws CliError PORT_IN_USE, LISTEN_FAILED */
   async listen(host: string, port: number): Promise<number> {
-    await once(this.#server.listen(port, host), 'listening').catch((error: NodeJS.ErrnoException) => {
-      const code = error.code === 'EADDRINUSE' ? 'PORT_IN_USE' : 'LISTEN_FAILED'
-      const message = `cannot serve the page on port ${port} (${error.code}); choose another with --port`
-      throw new CliError(code, message, { port }, error)
-    })
+    await once(this.#server.listen(port, host), 'listening').catch(
+      (error: NodeJS.ErrnoException) => {
+        const code = error.code === 'EADDRINUSE' ? 'PORT_IN_USE' : 'LISTEN_FAILED'
+        const message = `cannot serve the page on port ${port} (${error.code}); choose another with --port`
+        throw new CliError(code, message, { port }, error)
+      }
+    )
     return (this.#server.address() as AddressInfo).port
   }
 
@@ -115,8 +122,13 @@ export class PageServer {
 
   /** The folder with the index.html. */
   get #site(): string {
-    const folders = ['.', 'public', this.#settings.page ?? 'public'].map((name) => join(this.#folder, name))
-    return folders.find((folder) => existsSync(join(folder, 'index.html'))) ?? join(this.#folder, 'public')
+    const folders = ['.', 'public', this.#settings.page ?? 'public'].map((name) =>
+      join(this.#folder, name)
+    )
+    return (
+      folders.find((folder) => existsSync(join(folder, 'index.html'))) ??
+      join(this.#folder, 'public')
+    )
   }
 
   async #reloadAtSaves(): Promise<void> {
@@ -142,12 +154,14 @@ export class PageServer {
   }
 
   async #contentFor(request: IncomingMessage): Promise<Content> {
-    if (isForeign(request)) return refusal(403, 'halley dev serves only its own pages, at localhost')
+    if (isForeign(request))
+      return refusal(403, 'halley dev serves only its own pages, at localhost')
     const path = pathOf(request)
     if (path === KEYS_PATH) return { type: '.json', body: JSON.stringify(this.#signIn.keySet) }
     const [, buildId] = RELOADER_PATH.exec(path ?? '') ?? []
     if (buildId !== undefined) return { type: '.js', body: reloader(buildId) }
-    if (path === undefined || /[\\\0]|\/\.|\/node_modules\//i.test(path)) return refusal(404, 'not found')
+    if (path === undefined || /[\\\0]|\/\.|\/node_modules\//i.test(path))
+      return refusal(404, 'not found')
     if (path.endsWith('/halley.json')) {
       const jwt = await this.#signIn.jwtFor(
         new URLSearchParams(URL.parse(request.headers.referer ?? '')?.search)
@@ -158,11 +172,15 @@ export class PageServer {
     const content = await this.#fileAt(path.startsWith(`/${base}`) ? path.slice(base.length) : path)
     const paths = [path.slice(1), path.slice(1).replace(/(?<=^|\/)index\.html$/, '')]
     if (content.status !== undefined) return content
-    return { ...content, headers: (await this.#rules()).headersFor(paths, base, request.headers.host) }
+    return {
+      ...content,
+      headers: (await this.#rules()).headersFor(paths, base, request.headers.host)
+    }
   }
 
   async #base(): Promise<string> {
-    const has = (path: string) => isFile(join(this.#site, path)) || this.#sourceOf(path) !== undefined
+    const has = (path: string) =>
+      isFile(join(this.#site, path)) || this.#sourceOf(path) !== undefined
     return this.#settings.base ?? baseOf(await textOf(join(this.#site, 'index.html')), has)
   }
 
@@ -186,7 +204,8 @@ export class PageServer {
     if (source !== undefined) return { type: '.js', body: await this.#bundle(source) }
     const file = join(this.#site, path)
     const type = extname(file).toLowerCase()
-    if (!PAGE_FILE.test(type) || !isFile(file)) return refusal(404, `there is no ${path} in ${this.#site}`)
+    if (!PAGE_FILE.test(type) || !isFile(file))
+      return refusal(404, `there is no ${path} in ${this.#site}`)
     this.#saves.watch(file)
     if (type !== '.html') return { type, body: await readWhole(file, PAGE_LIMITS.fileBytes) }
     const script = `\n<script type="module" src="/.halley/reload-${this.#buildId}.js"></script>`
@@ -239,7 +258,8 @@ export class PageServer {
 /** Whether another site has sent the request, or has pointed its own name at this machine. Following a link is harmless. */
 function isForeign({ headers }: IncomingMessage): boolean {
   const { host = '', origin = `http://${host}`, 'sec-fetch-site': site = 'none' } = headers
-  if (!/^(?:localhost|127\.0\.0\.1)(?::\d+)?$/i.test(host) || origin !== `http://${host}`) return true
+  if (!/^(?:localhost|127\.0\.0\.1)(?::\d+)?$/i.test(host) || origin !== `http://${host}`)
+    return true
   return site !== 'none' && site !== 'same-origin' && headers['sec-fetch-mode'] !== 'navigate'
 }
 

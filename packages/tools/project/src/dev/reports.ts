@@ -25,7 +25,10 @@ export class DevEvents {
 
   /** @param file absent if the error concerns the project */
   failed(error: unknown, file?: string): void {
-    const about = file && { source: resolve(file), place: placeIn(file, Object(error).details ?? {}) }
+    const about = file && {
+      source: resolve(file),
+      place: placeIn(file, Object(error).details ?? {})
+    }
     this.#report({ event: 'failed', text: explain(error, false), ...about })
   }
 

@@ -62,7 +62,9 @@ export async function serveApp(
       limits,
       ...(data === undefined ? {} : { data }),
       ...(await readWebhooks(options.webhooks)),
-      ...(Object.keys(provider).length > 0 ? provider : signIn.nodeOptions(`http://${HOST}:${port}`)),
+      ...(Object.keys(provider).length > 0
+        ? provider
+        : signIn.nodeOptions(`http://${HOST}:${port}`)),
       onObjectLog: (key, line) => events.logged(key, line)
     })
     closers.unshift(() => node.stop())
@@ -105,7 +107,9 @@ function portNotes({ port, nodePort }: AppOptions, pagePort: number, node: strin
 function openGateway(node: HalleyNode, options: AppOptions, pagePort: number): Promise<Gateway> {
   const own = ['localhost', HOST].map((host) => new URL(`http://${host}:${pagePort}`).origin)
   const origins = [...own, ...(options.allowOrigin ?? [])]
-  return onPort(options.nodePort, NODE_PORT, (port) => startGateway(node, { host: HOST, port, origins }))
+  return onPort(options.nodePort, NODE_PORT, (port) =>
+    startGateway(node, { host: HOST, port, origins })
+  )
 }
 
 /** Listens on the port that the user has chosen. Without one, a free port replaces the usual one if that is taken. */

@@ -46,10 +46,16 @@ export class SignIn {
     const claims = query.has('user')
       ? parseJson(query.get('claims') ?? '{}', '?claims')
       : (this.#usual.claims ?? {})
-    if (!isPlainObject(claims)) throw new ModelError('VALUE_INVALID', '?claims is not a JSON object')
+    if (!isPlainObject(claims))
+      throw new ModelError('VALUE_INVALID', '?claims is not a JSON object')
     const exp = Math.floor(wallMs() / 1_000) + VALID_SECONDS
-    const text = JSON.stringify({ ...claims, sub: user, iss: ISSUER, aud: ISSUER, exp }, withAllDigits)
-    return new CompactSign(Buffer.from(text)).setProtectedHeader({ alg: 'EdDSA' }).sign(this.#keys.privateKey)
+    const text = JSON.stringify(
+      { ...claims, sub: user, iss: ISSUER, aud: ISSUER, exp },
+      withAllDigits
+    )
+    return new CompactSign(Buffer.from(text))
+      .setProtectedHeader({ alg: 'EdDSA' })
+      .sign(this.#keys.privateKey)
   }
 }
 

@@ -24,7 +24,13 @@ export async function newInstance(
   limits: ObjectLimits
 ): Promise<Instance> {
   const run = async (step: Trial): Promise<Finished & Pick<Trial, 'rows'>> => {
-    const { outcome, rows: written } = await runEvent(sandbox, code, file, { ...trial, ...step }, limits)
+    const { outcome, rows: written } = await runEvent(
+      sandbox,
+      code,
+      file,
+      { ...trial, ...step },
+      limits
+    )
     if (!outcome.ok) throw failure(file, outcome)
     return { ...outcome, rows: written }
   }
@@ -38,7 +44,9 @@ export async function newInstance(
     return { ordered, methods, state: isPlainObject(trial.previous) ? trial.previous : {}, rows }
   const created = await run({ event: 'put', ordered })
   if (created.decision === 'refuse')
-    throw new CliError('REFUSED', `${file}: onPut refused to create the instance for this caller`, { file })
+    throw new CliError('REFUSED', `${file}: onPut refused to create the instance for this caller`, {
+      file
+    })
   return {
     ordered,
     methods,

@@ -13,7 +13,10 @@ const SETTLED_MS = 30
  * @param end stops watching. Default: never
  * @throws CliError if the file cannot be read at the beginning
  */
-export async function* savedCode(file: string, end?: AbortSignal): AsyncGenerator<string | CliError, void> {
+export async function* savedCode(
+  file: string,
+  end?: AbortSignal
+): AsyncGenerator<string | CliError, void> {
   const first = await readCode(file).catch(asResult)
   if (first instanceof CliError && first.code !== 'CODE_INVALID') throw first
   const saves = new Saves(end)
@@ -51,7 +54,8 @@ export class Saves {
     this.#files.add(resolve(file))
     if (this.#watchers.has(folder)) return
     const watcher = watch(folder, (_, name) => {
-      if (name === null || this.ofAnyFile || this.#files.has(join(folder, name))) this.#saved.resolve()
+      if (name === null || this.ofAnyFile || this.#files.has(join(folder, name)))
+        this.#saved.resolve()
     })
     watcher.on('error', (error) => this.#saved.reject(lost(file, error)))
     this.#watchers.set(folder, watcher)

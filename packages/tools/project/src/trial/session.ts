@@ -27,14 +27,20 @@ const HELP = [
   ['get [PAYLOAD]', 'get the object'],
   ['put VALUE', 'give a value to its onUpdate, such as {add: 2}, 5 or some text'],
   ['delete [PAYLOAD]', 'delete it'],
-  ['as [USER] [CLAIMS]', 'act as a user from now on, such as ann {role: "admin"}; without one, as nobody'],
+  [
+    'as [USER] [CLAIMS]',
+    'act as a user from now on, such as ann {role: "admin"}; without one, as nobody'
+  ],
   ['watch', 'show each new state from now on; repeat to stop'],
   ['log', 'show again what the handlers logged, and why they failed'],
   ['replicas', 'show what each node holds of the object'],
   ['rows [PREFIX]', 'show the first rows of an ordered object'],
   ['advance 1h', 'let an hour pass at once'],
   ['split', 'cut the network in two, with copies on both sides'],
-  ['crash [NODE]', 'end a node as kill -9 does: this one, or the one that decides about the object'],
+  [
+    'crash [NODE]',
+    'end a node as kill -9 does: this one, or the one that decides about the object'
+  ],
   ['heal', 'end the split, and start the nodes that are down'],
   ['n1 [COMMAND]', 'ask node n1 from now on, or only this command'],
   ['reset', 'start over with the saved code'],
@@ -152,7 +158,9 @@ export class Session {
       if (!(hasFailed && line.failed)) this.#options.notify(showLogged(line, line.node))
     }
     if (!this.#isWatching) return
-    const states = this.#show(this.#versions().filter(({ version }) => !this.#shownVersions.has(version)))
+    const states = this.#show(
+      this.#versions().filter(({ version }) => !this.#shownVersions.has(version))
+    )
     if (states !== '') this.#options.notify(states)
   }
 
@@ -200,7 +208,8 @@ export class Session {
   }
 
   async #rows(prefix: string): Promise<string> {
-    if (!this.#options.ordered) throw invalid('only an ordered object has rows; start with --ordered')
+    if (!this.#options.ordered)
+      throw invalid('only an ordered object has rows; start with --ordered')
     const { rows, count } = await this.#node.ordered.rows(this.#key, { prefix })
     return [
       ...rows.map(({ key, value }) => `${showValue(key)}  ${showValue(value)}`),
@@ -272,13 +281,17 @@ export class Session {
   #split(): string {
     const holders = this.#copies().map(({ node }) => node)
     const up = this.#live.nodes.filter(({ id }) => !this.#down.has(id))
-    const inOrder = up.toSorted((a, b) => Number(holders.includes(b.id)) - Number(holders.includes(a.id)))
+    const inOrder = up.toSorted(
+      (a, b) => Number(holders.includes(b.id)) - Number(holders.includes(a.id))
+    )
     // The holders come first and the nodes are dealt out in turn, so both sides get copies.
     const halfOf = (half: number) => inOrder.filter((_, at) => at % 2 === half)
     this.#live.heal()
     this.#live.partition(halfOf(0))
     const [here, there] = [halfOf(0), halfOf(1)].map((half) => half.map(({ id }) => id).join(' '))
-    this.#options.notify(`${here} cannot reach ${there}; begin a command with the name of the node to ask`)
+    this.#options.notify(
+      `${here} cannot reach ${there}; begin a command with the name of the node to ask`
+    )
     return ''
   }
 
@@ -336,7 +349,8 @@ export class Session {
 
   /** The object's key space at a node, for the current user. */
   #objects(node = this.#node): TestObjects {
-    const client = this.#acting === undefined ? node : node.as(this.#acting.user, this.#acting.claims)
+    const client =
+      this.#acting === undefined ? node : node.as(this.#acting.user, this.#acting.claims)
     return this.#options.ordered ? client.ordered : client
   }
 
@@ -348,7 +362,9 @@ export class Session {
     const { nodes } = this.#live
     const node = nodes.find(({ id }) => id === name)
     if (node !== undefined) return node
-    throw invalid(`there is no node ${JSON.stringify(name)}, only ${nodes.map(({ id }) => id).join(', ')}`)
+    throw invalid(
+      `there is no node ${JSON.stringify(name)}, only ${nodes.map(({ id }) => id).join(', ')}`
+    )
   }
 
   /** Starts a new network with the object. */
@@ -408,18 +424,27 @@ export class Session {
   /** The states of these versions, which then count as shown. */
   #show(versions: readonly TestVersion[]): string {
     for (const { version } of versions) this.#shownVersions.add(version)
-    if (versions.some(({ state = null }) => encodeValue(state, 'the state', Infinity).length > VALUE_BYTES))
+    if (
+      versions.some(
+        ({ state = null }) => encodeValue(state, 'the state', Infinity).length > VALUE_BYTES
+      )
+    )
       this.#options.notify(
         'warning: the state is above 100 KB. Each event reads all of it, and it cannot exceed 1 MiB'
       )
-    return versions.map(({ state }) => (state === undefined ? DELETED : showValue(state))).join('\n')
+    return versions
+      .map(({ state }) => (state === undefined ? DELETED : showValue(state)))
+      .join('\n')
   }
 }
 
 const DELETED = 'deleted'
 
 function absent(): CliError {
-  return new CliError('NOT_FOUND', 'there is no object: save the file with valid code, or type reset')
+  return new CliError(
+    'NOT_FOUND',
+    'there is no object: save the file with valid code, or type reset'
+  )
 }
 
 function invalid(message: string): CliError {

@@ -25,8 +25,11 @@ export function show(
   method?: string
 ): string {
   const { decision, state, stateChanged, local, reply, actions, handlers, usage } = outcome
-  const handler = event === 'select' ? 'selectReplicas' : `on${event[0]?.toUpperCase()}${event.slice(1)}`
-  const ran = handlers.includes(handler) ? '' : ` (the object has no ${handler}, so the default applies)`
+  const handler =
+    event === 'select' ? 'selectReplicas' : `on${event[0]?.toUpperCase()}${event.slice(1)}`
+  const ran = handlers.includes(handler)
+    ? ''
+    : ` (the object has no ${handler}, so the default applies)`
   const changed = event !== 'put' && event !== 'upgrade' && stateChanged ? ' (changed)' : ''
   return [
     `${method ?? event} of ${file}${ran}`,
@@ -54,7 +57,8 @@ export function failure(main: string, failed: Failed): CliError {
   const { code, message, ...details } = error
   const { line, column } = details
   const file = fileOf(main, details.file)
-  const place = line === undefined ? file : `${file}:${line}${column === undefined ? '' : `:${column}`}`
+  const place =
+    line === undefined ? file : `${file}:${line}${column === undefined ? '' : `:${column}`}`
   const text = `${place}: ${withoutOrigin(message, details)}`
   return new CliError(code, text, { ...details, file, usage, ...(logs && { logs }) })
 }
@@ -74,7 +78,14 @@ export function methodFailure(
     const message = error.message.replace(/(?<=^|^what )on(?:Get|Message)\b/, () => method)
     return failure(file, { ...failed, error: { ...error, message, handler: method } })
   }
-  const { code: _, handler: __, message, thrown = uncoded, thrownMessage = message, ...details } = error
+  const {
+    code: _,
+    handler: __,
+    message,
+    thrown = uncoded,
+    thrownMessage = message,
+    ...details
+  } = error
   return new CliError(thrown, thrownMessage, { ...details, method, usage, ...(logs && { logs }) })
 }
 
@@ -93,7 +104,10 @@ export function errorIn(main: string, error: unknown): unknown {
 }
 
 /** The message of a bundle's error ends with its place, which is shown in front instead. */
-function withoutOrigin(message: string, { file, line, column }: Readonly<Record<string, unknown>>): string {
+function withoutOrigin(
+  message: string,
+  { file, line, column }: Readonly<Record<string, unknown>>
+): string {
   const origin = `${file}:${line}:${column}`
   return message.replace(`, at ${origin}`, '').replace(`, near ${origin}`, '')
 }

@@ -15,7 +15,10 @@ export async function check(code: string, isOrdered = false): Promise<Warning[]>
 export async function warnAbout(
   file: string | undefined,
   code: string | undefined,
-  { json, ordered }: { readonly json?: boolean | undefined; readonly ordered?: boolean | undefined },
+  {
+    json,
+    ordered
+  }: { readonly json?: boolean | undefined; readonly ordered?: boolean | undefined },
   terminal: Terminal
 ): Promise<{ warnings?: Warning[] }> {
   if (file === undefined || code === undefined) return {}
@@ -39,8 +42,11 @@ export function withNodeWarnings(
   const shown = new Set(known.map(({ message }) => message))
   const ofNode: Warning[] = Array.isArray(answered) ? answered : []
   // A node refers to "halley try" for what it has left out, and this command has just made those checks.
-  const added = ofNode.filter(({ message }) => !shown.has(message) && !message.includes('"halley try"'))
-  if (!json) for (const warning of added) terminal.err(`note: ${showWarning(file ?? 'the code', warning)}`)
+  const added = ofNode.filter(
+    ({ message }) => !shown.has(message) && !message.includes('"halley try"')
+  )
+  if (!json)
+    for (const warning of added) terminal.err(`note: ${showWarning(file ?? 'the code', warning)}`)
   const warnings = [...added, ...known]
   return warnings.length === 0 ? {} : { warnings }
 }

@@ -47,8 +47,10 @@ export class DevProcess extends EventEmitter<{ event: [DevEvent] }> {
     createInterface(child.stdout).on('line', (line) => {
       const event: DevEvent = JSON.parse(line)
       if (event.event === 'started') started.resolve(event)
-      if (event.event === 'deployed' || event.event === 'removed') this.failures.delete(event.source)
-      if (event.event === 'failed' && event.source !== undefined) this.failures.set(event.source, event)
+      if (event.event === 'deployed' || event.event === 'removed')
+        this.failures.delete(event.source)
+      if (event.event === 'failed' && event.source !== undefined)
+        this.failures.set(event.source, event)
       this.emit('event', event)
     })
     const ended = (): void => {

@@ -18,7 +18,9 @@ export function hashedFilesOf(
     const { names, fileName } = output
     const hasPatternsFolder = fileName.startsWith(pattern.slice(0, pattern.indexOf('[')))
     return (
-      hasPatternsFolder && names.length > 0 && names.every((name) => basename(name) !== basename(fileName))
+      hasPatternsFolder &&
+      names.length > 0 &&
+      names.every((name) => basename(name) !== basename(fileName))
     )
   }
   return Object.values(bundle).flatMap((output) => (isHashed(output) ? output.fileName : []))

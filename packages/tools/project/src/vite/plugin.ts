@@ -25,7 +25,11 @@ export interface HalleyOptions {
 const PREFIX = '/.halley'
 
 /** The plugin: it starts three nodes with Vite's development server, and deploys each save. */
-export default function halley({ project = '.', flags = [], ...named }: HalleyOptions = {}): Plugin {
+export default function halley({
+  project = '.',
+  flags = [],
+  ...named
+}: HalleyOptions = {}): Plugin {
   const words = Object.entries(named).flatMap(([name, value]) =>
     value === undefined ? [] : [`--${name}`, value]
   )
@@ -99,11 +103,17 @@ export default function halley({ project = '.', flags = [], ...named }: HalleyOp
  * local ones. Any other request keeps its Host and Origin, so that the node refuses other sites, and names that DNS can rebind.
  * @param allowedHosts names that the developer trusts, as Vite takes them: a leading dot includes subdomains
  */
-function asLocal(toNode: ClientRequest, { headers }: IncomingMessage, allowedHosts: readonly string[]): void {
+function asLocal(
+  toNode: ClientRequest,
+  { headers }: IncomingMessage,
+  allowedHosts: readonly string[]
+): void {
   // With HTTPS, Vite speaks HTTP/2, which has no Host.
   const { host = String(headers[':authority'] ?? ''), origin } = headers
   const name = host.replace(/:\d+$/, '')
-  const isAllowed = allowedHosts.some((one) => one === name || (one[0] === '.' && `.${name}`.endsWith(one)))
+  const isAllowed = allowedHosts.some(
+    (one) => one === name || (one[0] === '.' && `.${name}`.endsWith(one))
+  )
   const canBeRebound = !isAllowed && !/^(?:[\d.]+|[^.]+)$/.test(name)
   if (canBeRebound || (origin !== undefined && URL.parse(origin)?.host !== host)) return
   toNode.setHeader('host', 'localhost')
@@ -120,7 +130,9 @@ async function sendOptions(
   const answer = await fetch(`${page}/halley.json`, { headers: { referer: headers.referer ?? '' } })
   if (!answer.ok) throw new Error(await answer.text())
   const isSecure = 'encrypted' in socket || headers['x-forwarded-proto'] === 'https'
-  const nodes = [node ?? `${isSecure ? 'https' : 'http'}://${headers.host ?? headers[':authority']}${PREFIX}`]
+  const nodes = [
+    node ?? `${isSecure ? 'https' : 'http'}://${headers.host ?? headers[':authority']}${PREFIX}`
+  ]
   response.writeHead(200, { 'content-type': 'application/json', 'cache-control': 'no-store' })
   response.end(JSON.stringify({ ...((await answer.json()) as object), nodes }))
 }
@@ -153,7 +165,13 @@ function follow({ ws, config: { logger } }: ViteDevServer, dev: DevProcess): () 
   }
 }
 
-function overlayOf({ text, place }: { readonly text: string; readonly place?: Place }): ErrorPayload {
+function overlayOf({
+  text,
+  place
+}: {
+  readonly text: string
+  readonly place?: Place
+}): ErrorPayload {
   const { file, line, column = 1 } = place ?? {}
   const located = file !== undefined &&
     line !== undefined && { loc: { file, line, column }, frame: frameOf(file, line, column) }

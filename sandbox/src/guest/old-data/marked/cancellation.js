@@ -69,7 +69,10 @@ const mayBegin = (step) => {
   // An interrupted request is resolved once a repetition of it has got a response.
   if (at < 0 && earlier.every(({ isResolved }) => isResolved)) return true
   if (at < 0) {
-    noteCutShort(`it may repeat the interrupted ${step.name} only with the same Idempotency-Key`, new Error())
+    noteCutShort(
+      `it may repeat the interrupted ${step.name} only with the same Idempotency-Key`,
+      new Error()
+    )
     return false
   }
   step.repeated = earlier[at]
@@ -97,7 +100,8 @@ export const admitMarked = (step, frame) => {
 
 /** @param {PendingStep} step */
 const interruptRequest = (step) => {
-  if (!step.hasOutcome) log(`the cancellation has interrupted ${step.name}, which may have taken effect`)
+  if (!step.hasOutcome)
+    log(`the cancellation has interrupted ${step.name}, which may have taken effect`)
   interruptedRequests.set(step.digest, [...(interruptedRequests.get(step.digest) ?? []), step])
   drop(step)
   hold(step)
@@ -126,7 +130,8 @@ export const beginCancellation = () => {
     } else if (step.abort && step.hasOutcome) interruptRequest(step)
   }
   answerTimer = addTimer(ANSWER_MS, () => {
-    for (const step of [...pending.values()]) if (step.abort && !continues(step)) interruptRequest(step)
+    for (const step of [...pending.values()])
+      if (step.abort && !continues(step)) interruptRequest(step)
   })
 }
 
@@ -185,7 +190,8 @@ export function* continueCancellation() {
   if (!(yield* unwind()) || execution.end) return
   // `ending` is how the function has ended while other code still ran. `hiddenFailure` is a failure of cleanup that this end does not show.
   const { ending = { thrown: cancelled() }, hiddenFailure } = execution
-  if (!('thrown' in ending) || isOwnCancellation(ending.thrown)) return finish(hiddenFailure ?? ending)
+  if (!('thrown' in ending) || isOwnCancellation(ending.thrown))
+    return finish(hiddenFailure ?? ending)
   if (isCleanupFailure(ending.thrown)) return finish(ending)
   const { code, message } = errorOf(ending.thrown)
   log(`the cancelled function has thrown ${code}: ${message}`)

@@ -31,13 +31,19 @@ let hasStepFailed = false
 /** @param {{ isCleanup: boolean, kind: string }} step @param {Outcome} outcome its first */
 export const noteOutcome = ({ isCleanup, kind }, { error, value }) => {
   const isFailure = error !== undefined || (kind === 'fetch' && Object(value).status >= 400)
-  hasStepFailed = (isCleanup && isFailure) || (hasStepFailed && execution.cancellation !== undefined)
+  hasStepFailed =
+    (isCleanup && isFailure) || (hasStepFailed && execution.cancellation !== undefined)
 }
 
 /** Undefined unless the frame is cleanup. @param {Frame} frame @param {number | undefined} until of a sleep @returns {CleanupWait | undefined} */
 export const cleanupWait = ({ isCleanup, scope }, until = Number.POSITIVE_INFINITY) =>
   isCleanup && (scope || hasStepFailed)
-    ? { scope, isShort: until - now <= LONGEST_SLEEP_MS, followsFailure: hasStepFailed, site: new Error() }
+    ? {
+        scope,
+        isShort: until - now <= LONGEST_SLEEP_MS,
+        followsFailure: hasStepFailed,
+        site: new Error()
+      }
     : undefined
 
 /** @param {CleanupWait} wait */
@@ -57,7 +63,9 @@ export const noteCutShort = (what, site = Object.assign(new Error(), { stack: ''
 export const noteRefusedWait = (wait, kind) => {
   if (wait === undefined || (wait.scope?.isPause && !isUnderWay(wait))) return
   const rule =
-    kind === 'sleep' ? 'sleep only after a step of its own, and for an hour at most' : 'not receive signals'
+    kind === 'sleep'
+      ? 'sleep only after a step of its own, and for an hour at most'
+      : 'not receive signals'
   noteCutShort(`it may ${rule}`, wait.site)
 }
 

@@ -168,7 +168,8 @@ export class Frame extends Link {
       if (isRejected) this.threw(result, source)
       // The `catch` blocks of packages have no marks.
       if (isRejected && this.site === 0 && execution.cancellation) this.tell(TOLD.caught)
-      if (!isRejected && source) this.tell(source.told === TOLD.ignored ? IGNORED_BY_USE[use] : source.told)
+      if (!isRejected && source)
+        this.tell(source.told === TOLD.ignored ? IGNORED_BY_USE[use] : source.told)
       this.resumeNext()
       if (isRejected) reject(result)
       else resolve(result)
@@ -232,7 +233,9 @@ export class Frame extends Link {
     const iterator = isAsync ? items[Symbol.asyncIterator]() : items[Symbol.iterator]()
     const step = () => {
       const result = /** @type {IteratorResult<unknown>} */ (iterator.next())
-      return isAsync || result.done ? result : Promise.resolve(result.value).then((value) => ({ value }))
+      return isAsync || result.done
+        ? result
+        : Promise.resolve(result.value).then((value) => ({ value }))
     }
     const next = () => this.wait(step(), 0, isInTry)
     const close = () => this.wait(iterator.return?.() ?? {}, 0, isInTry)

@@ -75,7 +75,8 @@ const recount = (first, waiters, listeners) => {
   for (const [link, ...counts] of changes) {
     const { asWaiter, asListener } = link
     link.count(...counts)
-    const moreWaiters = link.asWaiter === asWaiter ? undefined : (link.asWaiter ?? 0) - (asWaiter ?? 0)
+    const moreWaiters =
+      link.asWaiter === asWaiter ? undefined : (link.asWaiter ?? 0) - (asWaiter ?? 0)
     const moreListeners = link.asListener - asListener
     if (moreWaiters !== undefined || moreListeners !== 0)
       for (const source of link.sources) changes.push([source, moreWaiters, moreListeners])

@@ -61,7 +61,8 @@ function tracedThen(onValue, onError) {
     const isHandled = typeof callback === 'function'
     if (isRejected) frame.threw(result, source)
     if (!isRejected) frame.tell(source?.told ?? TOLD.no)
-    else if (isHandled && execution.cancellation) frame.tell(callback.isInert ? TOLD.ignored : TOLD.caught)
+    else if (isHandled && execution.cancellation)
+      frame.tell(callback.isInert ? TOLD.ignored : TOLD.caught)
     frame.release(source)
     group?.hear(frame, isRejected, result)
     if (isHandled) return frame.follow(within(frame, () => callback(result)))
@@ -145,7 +146,8 @@ const markCallback = (callback, site, isHandler = false, isInert = false, isPaus
   function marked(...args) {
     const frame = new Frame(current, site)
     // A handler that has led to itself, as `.finally(next)` does in a queue, is a loop.
-    if (isHandler && frame.origin === site) Object.assign(frame, { outerBlocks: 0, scope: undefined })
+    if (isHandler && frame.origin === site)
+      Object.assign(frame, { outerBlocks: 0, scope: undefined })
     else frame.tell(current.told)
     if (isHandler && frame.origin !== site) {
       if (++frame.outerBlocks === 1) frame.origin = site

@@ -26,7 +26,11 @@ export const markedPolicy = {
     const frame = new Frame(current)
     // A repeating frame retries after it has caught the cancellation. Its steps will be refused, so its backoff is "hurried": it has no delay.
     const isHurried = frame.isRepeating
-    return { run: (task) => within(frame, task), isCleanup: frame.isCleanup || isHurried, isHurried }
+    return {
+      run: (task) => within(frame, task),
+      isCleanup: frame.isCleanup || isHurried,
+      isHurried
+    }
   },
   // The engine's own tasks run in a frame without a parent, which is not cleanup.
   apart: (task) => within(new Frame(undefined), task),

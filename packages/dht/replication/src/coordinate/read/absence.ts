@@ -25,7 +25,10 @@ export function mustFindObject({ maybeNew, replaces = false }: ReadPlan): boolea
   return !maybeNew || replaces
 }
 
-export function needsConfirmation({ maybeNew, replaces = false }: ReadPlan, isWithheld: boolean): boolean {
+export function needsConfirmation(
+  { maybeNew, replaces = false }: ReadPlan,
+  isWithheld: boolean
+): boolean {
   return !maybeNew || (replaces && isWithheld)
 }
 
@@ -44,7 +47,8 @@ export function confirmations({ leaving, isJoining }: ReadPlan, evidence: Eviden
 export function whyUnconfirmed(plan: ReadPlan, evidence: Evidence): string {
   const { leaving, isJoining } = plan
   const { quorum, answers, homes, formerHomes = [] } = evidence
-  if (isJoining) return 'the coordinator has just joined, and waits until it has reached its neighbours'
+  if (isJoining)
+    return 'the coordinator has just joined, and waits until it has reached its neighbours'
   if (leaving.length >= quorum.w)
     return `it may be on its way from ${someOf(leaving)}. The wait ends with their handover`
   const shortfall = `${quorum.r} of its homes have to confirm that it does not exist, and ${confirmations(plan, evidence)} answered`

@@ -87,7 +87,9 @@ export class ReadAnswers {
   get stale(): NodeId[] {
     if (this.#agree) return []
     const { record } = this
-    return [...this.#records].filter(([, answer]) => !sameRecord(answer, record)).map(([node]) => node)
+    return [...this.#records]
+      .filter(([, answer]) => !sameRecord(answer, record))
+      .map(([node]) => node)
   }
 
   /** Whether no answer knows anything of the key, not even a deletion. */

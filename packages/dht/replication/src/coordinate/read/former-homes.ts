@@ -32,7 +32,12 @@ export class FormerHomeSearch {
   /** The former homes that newcomers have pushed off the list. */
   #displaced: readonly NodeId[] = []
 
-  constructor(plan: ReadPlan, targets: ReadTargets, answers: ReadAnswers, early: ReadonlySet<NodeId>) {
+  constructor(
+    plan: ReadPlan,
+    targets: ReadTargets,
+    answers: ReadAnswers,
+    early: ReadonlySet<NodeId>
+  ) {
     this.#plan = plan
     this.#targets = targets
     this.#answers = answers
@@ -49,7 +54,11 @@ export class FormerHomeSearch {
     const further = nodesToMeetEveryWrite(quorum)
     this.#phase = 'within the list'
     this.#reach = quorum.n + further
-    return [...targets.askSpares(), ...targets.askMore(further), ...targets.askUnlisted(this.#plan.leaving)]
+    return [
+      ...targets.askSpares(),
+      ...targets.askMore(further),
+      ...targets.askUnlisted(this.#plan.leaving)
+    ]
   }
 
   /** Extends the search until it covers the former homes, and returns the nodes to ask. */
@@ -64,7 +73,10 @@ export class FormerHomeSearch {
 
   /** The homes that the key had before the latecomers joined. Undefined if fewer than N other nodes are known. */
   formerHomes(n: number): NodeId[] | undefined {
-    return this.#homesWithout(n, (node) => this.#plan.standings.isLatecomer(node) && !this.#early.has(node))
+    return this.#homesWithout(
+      n,
+      (node) => this.#plan.standings.isLatecomer(node) && !this.#early.has(node)
+    )
   }
 
   /**
@@ -79,7 +91,10 @@ export class FormerHomeSearch {
       return this.#targets.isPending(node) && (rank < firstRound || !standings.isLatecomer(node))
     }
     const covered = list.slice(0, this.#reach)
-    return covered.filter((node, rank) => !standings.isNew(node) || mayBeEarly(node, rank)).length >= quorum.n
+    return (
+      covered.filter((node, rank) => !standings.isNew(node) || mayBeEarly(node, rank)).length >=
+      quorum.n
+    )
   }
 
   /**
@@ -114,7 +129,9 @@ export class FormerHomeSearch {
 
   /** The homes that the key would have without the nodes that came later. Undefined if fewer than N other nodes are known. */
   #homesWithout(n: number, isLater: (node: NodeId) => boolean): NodeId[] | undefined {
-    const former = [...this.#plan.list, ...this.#displaced].filter((node) => !isLater(node)).slice(0, n)
+    const former = [...this.#plan.list, ...this.#displaced]
+      .filter((node) => !isLater(node))
+      .slice(0, n)
     return former.length === n ? former : undefined
   }
 }

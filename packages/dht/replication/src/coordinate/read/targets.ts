@@ -126,7 +126,9 @@ export class ReadTargets {
   /** Asks R of the homes that are up, and fallbacks if there are fewer. */
   #askSome(homes: readonly NodeId[], r: number): NodeId[] {
     this.#spareHomes = homes.filter((home) => !this.#asked.has(home) && !this.#plan.isDown(home))
-    const asked = this.#plan.strict ? homes.filter((home) => this.#asked.has(home)).length : this.#asked.size
+    const asked = this.#plan.strict
+      ? homes.filter((home) => this.#asked.has(home)).length
+      : this.#asked.size
     return this.askMore(r - asked)
   }
 

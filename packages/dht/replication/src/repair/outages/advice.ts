@@ -38,7 +38,9 @@ export class Advice {
   askArrivals({ near, arrivals }: NeighbourChange): void {
     const { self, send } = this.#context
     this.#updateInTouch()
-    const advisers = near.slice(0, ADVISERS).filter((node) => node.id !== self && arrivals.includes(node))
+    const advisers = near
+      .slice(0, ADVISERS)
+      .filter((node) => node.id !== self && arrivals.includes(node))
     for (const { id, word } of advisers)
       if (this.#views.all.some((view) => this.#mayAdvise(word, view))) send(id, notice('ask'))
   }
@@ -51,7 +53,10 @@ export class Advice {
     const homes = new Set([...missing, ...this.#views.refreshHomes()])
     // A truncated list is not sent: the asker would take the omitted homes for replaced.
     if (homes.size > TOLD_HOMES) return
-    this.#context.send(to, notice('tell', { inTouchMs: this.inTouchMs, homes: [...homes].join(' ') }))
+    this.#context.send(
+      to,
+      notice('tell', { inTouchMs: this.inTouchMs, homes: [...homes].join(' ') })
+    )
   }
 
   /** Handles `tell`. */

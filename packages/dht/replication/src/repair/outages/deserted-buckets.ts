@@ -26,7 +26,9 @@ export class DesertedBuckets {
 
   /** The neighbourhood has changed. @param own the first 32 bits of this node's position */
   update(own: Word): void {
-    const beyondCrowd = this.#neighbourhood.present.slice(CROWD).map(({ word }) => bucketOf(own, word))
+    const beyondCrowd = this.#neighbourhood.present
+      .slice(CROWD)
+      .map(({ word }) => bucketOf(own, word))
     const filled = new Set(beyondCrowd)
     const edgeOfCrowd = beyondCrowd[0] ?? 0
     const before = this.#since

@@ -127,7 +127,10 @@ export class Doubts {
   /** The doubt as a view, corrected by what this node knows of the missing nodes. */
   #viewOf({ at, missing, spans }: Doubt, teller: NodeId): View {
     const { handedOver, present } = this.#neighbourhood
-    const fates = missing.map((word): [Word, Fate] => [word, handedOver.peek(word) ? 'replaced' : 'missing'])
+    const fates = missing.map((word): [Word, Fate] => [
+      word,
+      handedOver.peek(word) ? 'replaced' : 'missing'
+    ])
     const view = new View(at, fates, { isComplete: true, spans, teller })
     view.markReturns(new Set(present.map(({ word }) => word)), this.#context.now())
     return view
@@ -144,6 +147,7 @@ export class Doubts {
 
 /** Neighbours notice one outage at slightly different times. */
 function isSameOutage(view: View, { at, missing }: Doubt): boolean {
-  const hasSameHomes = view.homes.size === missing.length && missing.every((word) => view.homes.has(word))
+  const hasSameHomes =
+    view.homes.size === missing.length && missing.every((word) => view.homes.has(word))
   return hasSameHomes && Math.abs(view.at - at) < MEETING_MS
 }

@@ -23,7 +23,9 @@ export interface StoredView {
   readonly spans?: readonly Span[]
 }
 
-type ViewTraits = Partial<Pick<View, 'closesAt' | 'wasInterrupted' | 'isComplete' | 'spans' | 'teller'>>
+type ViewTraits = Partial<
+  Pick<View, 'closesAt' | 'wasInterrupted' | 'isComplete' | 'spans' | 'teller'>
+>
 
 export class View {
   /** When these nodes ceased to be the homes, by the wall clock. */

@@ -119,7 +119,8 @@ export class Views {
   /** Infinity if no view is open. */
   get nextCloseAt(): Millis {
     let next = Number.POSITIVE_INFINITY
-    for (const { closesAt } of this.#all) if (closesAt !== undefined) next = Math.min(next, closesAt)
+    for (const { closesAt } of this.#all)
+      if (closesAt !== undefined) next = Math.min(next, closesAt)
     return next
   }
 

@@ -89,7 +89,8 @@ export class Waits {
     const { machines } = this.#evidence.neighbourhood
     const { n } = this.#context.quorum()
     const firstMachine = machines.get(nearestFirst[0] as Word)
-    const elsewhere = n > 1 ? nearestFirst.find((word) => machines.get(word) !== firstMachine) : undefined
+    const elsewhere =
+      n > 1 ? nearestFirst.find((word) => machines.get(word) !== firstMachine) : undefined
     return nearestFirst.filter((word, at) => at < n || word === elsewhere)
   }
 

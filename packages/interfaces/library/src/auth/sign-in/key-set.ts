@@ -69,7 +69,11 @@ export class KeySet {
       this.#text = text
       this.problem = undefined
       if (hadFailed)
-        this.#log({ level: 'info', event: 'jwt-keys-read', message: `${this.#source} can be read again` })
+        this.#log({
+          level: 'info',
+          event: 'jwt-keys-read',
+          message: `${this.#source} can be read again`
+        })
     } catch (error) {
       // The message of `fetch` is only "fetch failed".
       const { message } = ((error as Error).cause ?? error) as Error
@@ -111,7 +115,9 @@ function parseKeys(text: string): Keys {
   try {
     keys = createLocalJWKSet(JSON.parse(text))
   } catch {
-    throw new Error('it is not a JWK set such as {"keys": […]}. Providers publish its URL as "jwks_uri"')
+    throw new Error(
+      'it is not a JWK set such as {"keys": […]}. Providers publish its URL as "jwks_uri"'
+    )
   }
   if (keys.jwks().keys.some((key) => 'd' in key || 'k' in key))
     throw new Error('it has a private or shared key; only public keys are allowed')

@@ -56,12 +56,16 @@ export class Provider implements SignIn {
   readonly #verifying = new Map<string, Promise<Verified>>()
 
   /** A node starts while its provider is down, but not with a bad file. @throws HalleyError PROVIDER_INVALID */
-  static async open(options: CreateNodeOptions, log: (event: UntimedEvent) => void): Promise<Provider> {
+  static async open(
+    options: CreateNodeOptions,
+    log: (event: UntimedEvent) => void
+  ): Promise<Provider> {
     const { jwtKeys = '', jwtIssuer = '', jwtAudience = [] } = options
     // Untyped JavaScript programs may pass a single audience instead of a list.
     const audiences = [jwtAudience].flat()
     if (jwtKeys === '' || jwtIssuer === '' || audiences.length === 0 || audiences.includes('')) {
-      const message = 'an identity provider needs all of --jwt-keys, --jwt-issuer and --jwt-audience'
+      const message =
+        'an identity provider needs all of --jwt-keys, --jwt-issuer and --jwt-audience'
       throw new HalleyError('PROVIDER_INVALID', message)
     }
     if (/^http:\/\/(?!(?:localhost|127\.0\.0\.1|\[::1\])[:/])/i.test(jwtKeys)) log(UNENCRYPTED)
@@ -92,7 +96,9 @@ export class Provider implements SignIn {
   async verify(jwt: string): Promise<Verified> {
     const cached = this.#verified.get(jwt)
     const verified =
-      cached !== undefined && cached.keys === this.#keySet.keys ? cached : await this.#verifyOnce(jwt)
+      cached !== undefined && cached.keys === this.#keySet.keys
+        ? cached
+        : await this.#verifyOnce(jwt)
     if (wallMs() >= verified.expiresAt) throw expired(verified.expiresAt)
     if (verified !== cached) this.#verified.set(jwt, verified)
     return verified
@@ -109,7 +115,8 @@ export class Provider implements SignIn {
   }
 
   #verifyOnce(jwt: string): Promise<Verified> {
-    const verifying = this.#verifying.get(jwt) ?? this.#verify(jwt).finally(() => this.#verifying.delete(jwt))
+    const verifying =
+      this.#verifying.get(jwt) ?? this.#verify(jwt).finally(() => this.#verifying.delete(jwt))
     this.#verifying.set(jwt, verifying)
     return verifying
   }
@@ -124,9 +131,11 @@ export class Provider implements SignIn {
       await this.#keySet.refresh()
       return this.#verify(jwt, true)
     }
-    if (this.problem === undefined) throw invalid('it is not signed with a key of the identity provider')
+    if (this.problem === undefined)
+      throw invalid('it is not signed with a key of the identity provider')
     // The cause is for the operator: it names the node's files and internal addresses.
-    const message = 'this node cannot get the keys of the identity provider right now; its log says why'
+    const message =
+      'this node cannot get the keys of the identity provider right now; its log says why'
     throw new HalleyError('JWT_KEYS_UNAVAILABLE', message)
   }
 
@@ -137,7 +146,10 @@ export class Provider implements SignIn {
       if (claims === undefined) return undefined
       const { iss, sub, exp = 0 } = claims
       if (iss !== this.#issuer)
-        throw invalid(`its issuer is ${JSON.stringify(iss)}, and this node expects "${this.#issuer}"`, 'iss')
+        throw invalid(
+          `its issuer is ${JSON.stringify(iss)}, and this node expects "${this.#issuer}"`,
+          'iss'
+        )
       if (!audiencesOf(claims).some((name) => this.#audiences.includes(name as string)))
         throw invalid(wrongAudience(claims, this.#audiences), 'aud')
       if (typeof sub !== 'string' || sub === '') throw invalid('it names no user in "sub"', 'sub')
@@ -173,7 +185,10 @@ function exactClaimsOf(jwt: string): unknown {
 }
 
 /** The claims of a JWT that one of the keys has signed, or undefined. Keys that the JWT itself brings or links to are ignored. */
-async function claimsOf(jwt: string, keys: Parameters<typeof jwtVerify>[1]): Promise<JWTPayload | undefined> {
+async function claimsOf(
+  jwt: string,
+  keys: Parameters<typeof jwtVerify>[1]
+): Promise<JWTPayload | undefined> {
   try {
     const { payload } = await jwtVerify(jwt, keys, {
       algorithms: ALGORITHMS,
@@ -183,7 +198,10 @@ async function claimsOf(jwt: string, keys: Parameters<typeof jwtVerify>[1]): Pro
     })
     return payload
   } catch (error) {
-    if (error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWSSignatureVerificationFailed)
+    if (
+      error instanceof errors.JWKSNoMatchingKey ||
+      error instanceof errors.JWSSignatureVerificationFailed
+    )
       return undefined
     if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error
     // A JWT need not name its key, so several keys may match. Each is tried.
@@ -200,22 +218,32 @@ function refusalOf(error: unknown): HalleyError {
   if (error instanceof errors.JWTExpired) return expired(Number(error.payload.exp) * 1_000)
   if (error instanceof errors.JWTClaimValidationFailed) {
     const isEarly = error.claim === 'nbf' && error.reason === 'check_failed'
-    return invalid(isEarly ? 'it is not valid yet; check the clock of this node' : error.message, error.claim)
+    return invalid(
+      isEarly ? 'it is not valid yet; check the clock of this node' : error.message,
+      error.claim
+    )
   }
   if (error instanceof errors.JOSEAlgNotAllowed)
     return invalid('it has to be signed with a public-key algorithm, such as RS256 or ES256')
   if (error instanceof errors.JWSInvalid)
     return invalid('it is malformed. Opaque and encrypted tokens are not supported')
-  if (error instanceof ModelError) return invalid(`handlers cannot be given its claims: ${error.message}`)
+  if (error instanceof ModelError)
+    return invalid(`handlers cannot be given its claims: ${error.message}`)
   // For a key that it cannot use, such as a short one, jose throws errors of other classes.
   return invalid((error as Error).message)
 }
 
 function invalid(why: string, claim?: string): HalleyError {
-  return new HalleyError('JWT_INVALID', `the JWT is refused: ${why}`, claim === undefined ? {} : { claim })
+  return new HalleyError(
+    'JWT_INVALID',
+    `the JWT is refused: ${why}`,
+    claim === undefined ? {} : { claim }
+  )
 }
 
 function expired(at: Millis): HalleyError {
   const seconds = Math.floor((wallMs() - at) / 1_000)
-  return new HalleyError('JWT_EXPIRED', `the JWT expired ${seconds} s ago; get a fresh one`, { seconds })
+  return new HalleyError('JWT_EXPIRED', `the JWT expired ${seconds} s ago; get a fresh one`, {
+    seconds
+  })
 }

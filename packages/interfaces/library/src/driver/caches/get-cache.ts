@@ -119,9 +119,12 @@ export class GetCache {
 }
 
 function isCacheable({ event, caller }: Invocation, outcome: Succeeded): boolean {
-  if (event !== 'get' || caller.capability !== undefined || caller.request !== undefined) return false
+  if (event !== 'get' || caller.capability !== undefined || caller.request !== undefined)
+    return false
   const { stateChanged, localChanged, deleteSelf, timers, replies } = outcome
-  return !(stateChanged || localChanged || deleteSelf) && timers === undefined && replies === undefined
+  return (
+    !(stateChanged || localChanged || deleteSelf) && timers === undefined && replies === undefined
+  )
 }
 
 function isSame({ given: known, node }: CachedGet, asked: Invocation, here: NodeAddress): boolean {
@@ -170,7 +173,10 @@ function inputsOf(invocation: Invocation): Inputs {
   return { source, hash, caller, ...defined({ withholdLocal, signature, state, local, payload }) }
 }
 
-function bytesOf({ source, state, local, payload }: Inputs, { reply }: Omit<Succeeded, 'micros'>): number {
+function bytesOf(
+  { source, state, local, payload }: Inputs,
+  { reply }: Omit<Succeeded, 'micros'>
+): number {
   const lengths = [state, local, payload, reply].map((bytes) => bytes?.length ?? 0)
   // A character of the source takes up to two bytes.
   return lengths.reduce((sum, length) => sum + length, OVERHEAD_BYTES + 2 * source.length)

@@ -37,7 +37,10 @@ export class RecentCopies {
     this.take(key)
     const bytes = stored + OVERHEAD_BYTES
     const { local } = copy
-    this.#kept.set(key, { copy: local === null ? copy : { ...copy, local: unshared(local) }, bytes })
+    this.#kept.set(key, {
+      copy: local === null ? copy : { ...copy, local: unshared(local) },
+      bytes
+    })
     this.#bytes += bytes
     while (this.#bytes > MAX_BYTES) {
       const [, oldest] = this.#kept.shift() as [Key, CachedCopy]

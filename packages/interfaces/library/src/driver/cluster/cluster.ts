@@ -192,14 +192,22 @@ export async function forgetMaker(storage: Storage, self: string): Promise<void>
 
 /** A data folder may have addresses of other nodes, but no cluster id. */
 function unknownCluster(knowsOthers: boolean): StoredCluster {
-  return knowsOthers ? { id: NO_CLUSTER_ID, former: [], isShared: true } : { former: [], isShared: false }
+  return knowsOthers
+    ? { id: NO_CLUSTER_ID, former: [], isShared: true }
+    : { former: [], isShared: false }
 }
 
 /** @throws HalleyError CLUSTER_INVALID */
-export function clusterSettings({ cluster, secrets = [], secretOptional = false }: CreateNodeOptions) {
+export function clusterSettings({
+  cluster,
+  secrets = [],
+  secretOptional = false
+}: CreateNodeOptions) {
   const name = cluster?.trim().normalize()
   if (name !== undefined && !isClusterName(name))
-    throw invalid(`the name of a cluster has 1 to ${CLUSTER_NAME_CHARACTERS} characters on one line`)
+    throw invalid(
+      `the name of a cluster has 1 to ${CLUSTER_NAME_CHARACTERS} characters on one line`
+    )
   // Untyped JavaScript programs may pass a single secret instead of a list.
   const given = [secrets].flat()
   if (given.some((secret) => typeof secret !== 'string'))
@@ -208,8 +216,10 @@ export function clusterSettings({ cluster, secrets = [], secretOptional = false 
     )
   const texts = given.map(normalizeSecret)
   if (texts.includes('')) throw invalid('the secret is empty')
-  if (texts.length > MAX_SECRETS) throw invalid(`${texts.length} secrets; at most ${MAX_SECRETS} are allowed`)
-  if (secretOptional && texts.length === 0) throw invalid('a secret that is optional has to be given, too')
+  if (texts.length > MAX_SECRETS)
+    throw invalid(`${texts.length} secrets; at most ${MAX_SECRETS} are allowed`)
+  if (secretOptional && texts.length === 0)
+    throw invalid('a secret that is optional has to be given, too')
   return { ...(name === undefined ? {} : { name }), secrets: texts, secretOptional }
 }
 

@@ -76,7 +76,8 @@ export function handoverFailed(left: number): UntimedEvent {
     level: 'warn',
     event: 'handover-incomplete',
     message: `this node stops, although no other has taken ${left} of its copies and memberships of groups`,
-    remedy: 'See "halley health" at another node. Stop nodes one at a time, while the others are up',
+    remedy:
+      'See "halley health" at another node. Stop nodes one at a time, while the others are up',
     details: { left }
   }
 }

@@ -3,7 +3,12 @@
 import { steadyMs } from '@halley/clock'
 import { type Input, type Node, type NodeOptions, ringStatusOf } from '@halley/cores'
 import { HalleyError } from '@halley/local-client'
-import { defined, MEMBER_ADDRESS_CHARACTERS, MEMBER_ADDRESSES, type Membership } from '@halley/model'
+import {
+  defined,
+  MEMBER_ADDRESS_CHARACTERS,
+  MEMBER_ADDRESSES,
+  type Membership
+} from '@halley/model'
 import { type Network, peerAddresses } from '@halley/network'
 import { type CreateNodeOptions, isLoopback } from '../../start/options.ts'
 import { byNode } from '../disk/address-book.ts'
@@ -49,7 +54,10 @@ export function ringStart(
 ): Input {
   const profile = { weight, ...defined({ zone }), addresses: advertisable(network.addresses()) }
   const seeds = [...byNode(bootstrap).keys()]
-  return { type: 'membership.started', start: { profile, seeds, rejoin, ...defined({ membership: stored }) } }
+  return {
+    type: 'membership.started',
+    start: { profile, seeds, rejoin, ...defined({ membership: stored }) }
+  }
 }
 
 const RING_PEER_WAIT_MS = 3_000
@@ -63,7 +71,11 @@ export async function waitForRingPeer({ membership }: Node): Promise<void> {
 }
 
 /** The addresses that a member has published, without those that cannot be used. */
-export function usableAddresses({ addresses }: { readonly addresses: readonly string[] }): string[] {
+export function usableAddresses({
+  addresses
+}: {
+  readonly addresses: readonly string[]
+}): string[] {
   return peerAddresses(addresses).map(String)
 }
 

@@ -20,7 +20,9 @@ export class AddressBook {
 
   /** @param onFailure called if the disk refuses the book */
   constructor(storage: Storage, onFailure: () => void) {
-    this.nodes = byNode(readList(storage, 'addresses').filter((address) => typeof address === 'string'))
+    this.nodes = byNode(
+      readList(storage, 'addresses').filter((address) => typeof address === 'string')
+    )
     const ports = readList(storage, 'ports').filter((port) => typeof port === 'number')
     this.ports = ports.length === 0 ? undefined : ports
     this.#writeAddresses = noteWriter(storage, 'addresses', onFailure, this.#text)

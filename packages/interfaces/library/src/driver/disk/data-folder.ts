@@ -20,7 +20,10 @@ export function prepareDataFolder(data: string, stat: Stat = statSync): void {
       throw new HalleyError('NOT_A_FOLDER', `${folder} is not a folder; the data folder is one`)
     // A missing drive on Windows.
     if (folder === dirname(folder))
-      throw new HalleyError('FOLDER_UNUSABLE', `cannot create the data folder ${data}: there is no ${folder}`)
+      throw new HalleyError(
+        'FOLDER_UNUSABLE',
+        `cannot create the data folder ${data}: there is no ${folder}`
+      )
     missing.unshift(folder)
   }
   for (const folder of missing) create(folder, folder === resolve(data) ? 0o700 : 0o777)
@@ -31,7 +34,10 @@ export function hasFile(data: string | undefined, name: string): boolean {
   return data !== undefined && existsSync(join(data, name))
 }
 
-type Stat = (folder: string, options: { throwIfNoEntry: false }) => Pick<Stats, 'isDirectory'> | undefined
+type Stat = (
+  folder: string,
+  options: { throwIfNoEntry: false }
+) => Pick<Stats, 'isDirectory'> | undefined
 
 function statOf(folder: string, data: string, stat: Stat): ReturnType<Stat> {
   try {

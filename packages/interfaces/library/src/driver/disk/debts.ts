@@ -21,7 +21,11 @@ const KEY_PREFIX = `debt${SEPARATOR}`
 const KEYS_END = 'debt\u0001'
 
 /** Executes the effect `storage.owe`. If the disk refuses, the debts are forgiven at the next start, and `onUnwritten` is called. */
-export function storeDebts(storage: Storage, debts: readonly Debt[], onUnwritten: () => void): void {
+export function storeDebts(
+  storage: Storage,
+  debts: readonly Debt[],
+  onUnwritten: () => void
+): void {
   void tryWrite(storage, debts.map(changeOf)).then((isWritten) => {
     if (!isWritten) onUnwritten()
   })
@@ -40,7 +44,10 @@ export function loadDebts(storage: Storage, onCorrupt: () => void): Input {
 }
 
 function changeOf({ kind, name, state }: Debt): Change {
-  return noteChange([KEY_PREFIX + kind, name].join(SEPARATOR), state === undefined ? null : write(state))
+  return noteChange(
+    [KEY_PREFIX + kind, name].join(SEPARATOR),
+    state === undefined ? null : write(state)
+  )
 }
 
 function write(state: State): Uint8Array {
@@ -52,7 +59,8 @@ function write(state: State): Uint8Array {
 function read(key: string, value: Uint8Array): Debt | undefined {
   const [word, ...rest] = key.slice(KEY_PREFIX.length).split(SEPARATOR)
   const kind = DEBT_KINDS.find((known) => known === word)
-  if (kind === undefined || rest.length !== 1 || value.length !== 8 * FIELDS.length) return undefined
+  if (kind === undefined || rest.length !== 1 || value.length !== 8 * FIELDS.length)
+    return undefined
   const view = new DataView(value.buffer, value.byteOffset, value.byteLength)
   const state = Object.fromEntries(FIELDS.map((field, at) => [field, view.getFloat64(8 * at)]))
   if (!Object.values(state).every(Number.isFinite)) return undefined

@@ -1,7 +1,14 @@
 // Prepares a database that was restored from a backup, or copied from another data folder. The node may have kept running after the copy
 // was taken. Replicated records catch up from the other replicas, but nothing brings the replica-local state (`local`) up to date, so
 // handlers begin without it.
-import { bytesByOwner, indexKey, indexValue, keyFromBytes, readIndexEntry, withoutState } from '@halley/model'
+import {
+  bytesByOwner,
+  indexKey,
+  indexValue,
+  keyFromBytes,
+  readIndexEntry,
+  withoutState
+} from '@halley/model'
 import type { Change, Storage } from '@halley/storage'
 import type { UntimedEvent } from '../../health/event-monitor.ts'
 import { readCopy } from './disk.ts'
@@ -12,7 +19,10 @@ import { diskSources } from './sources.ts'
 const BATCH = 1_000
 
 /** Removes `local` from all objects, and logs that. Idempotent, so the process may end at any time. */
-export async function dropLocals(storage: Storage, log: (event: UntimedEvent) => void): Promise<void> {
+export async function dropLocals(
+  storage: Storage,
+  log: (event: UntimedEvent) => void
+): Promise<void> {
   const changes: Change[] = []
   let objects = 0
   const onCorrupt = ({ key }: { readonly key: Uint8Array }) =>

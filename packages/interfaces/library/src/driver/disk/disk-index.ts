@@ -69,7 +69,12 @@ function scanPage(storage: Storage, { n, regions, after, max }: List['listing'])
   for (const region of regions) {
     let start = indexStart(n, region)
     if (resumeAfter !== undefined && Buffer.compare(resumeAfter, start) > 0) start = resumeAfter
-    const span = { after: start, before: indexEnd(n, region), limit: scansLeft, onCorrupt: () => {} }
+    const span = {
+      after: start,
+      before: indexEnd(n, region),
+      limit: scansLeft,
+      onCorrupt: () => {}
+    }
     for (const { key, value } of storage.scan('index', span)) {
       const entry = readIndexEntry(key, value)
       if (entry === undefined) continue

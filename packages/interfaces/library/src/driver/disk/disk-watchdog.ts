@@ -28,7 +28,11 @@ const SLOW_TOTAL_MS = 10_000
 
 /** A disk that is not well gets a write this often, because it may get no others that would show its recovery. */
 const PROBE_MS = 1_000
-const PROBE = { space: 'meta', key: new TextEncoder().encode('tried'), value: new Uint8Array(1) } as const
+const PROBE = {
+  space: 'meta',
+  key: new TextEncoder().encode('tried'),
+  value: new Uint8Array(1)
+} as const
 
 export class DiskWatchdog {
   /** The storage, with its writes watched. */

@@ -49,7 +49,8 @@ export function load(storage: Storage, key: Key, fresh = false, isBulk = fresh):
     const bytes = storage.read('record', name)
     // The index has the copy but the records do not: the key of the record is damaged.
     const mark = bytes === undefined ? markOf(storage, key) : undefined
-    if (mark !== undefined) return { type: 'storage.unloaded', key, failure: MISSING, damage: { mark } }
+    if (mark !== undefined)
+      return { type: 'storage.unloaded', key, failure: MISSING, damage: { mark } }
     const stored = bytes === undefined ? { record: EMPTY_RECORD } : readCopy(bytes)
     const local = hasLocals(storage) ? (storage.read('local', name) ?? null) : null
     const record = diskSources(storage).resolve(stored.record, fresh)
@@ -59,7 +60,12 @@ export function load(storage: Storage, key: Key, fresh = false, isBulk = fresh):
     return { type: 'storage.loaded', key, copy }
   } catch (error) {
     recent.take(key)
-    return { type: 'storage.unloaded', key, failure: failureOf(error), ...damageOf(storage, key, error) }
+    return {
+      type: 'storage.unloaded',
+      key,
+      failure: failureOf(error),
+      ...damageOf(storage, key, error)
+    }
   }
 }
 
@@ -110,7 +116,10 @@ export function store(storage: Storage, id: number, change: Store): Promise<Inpu
 }
 
 /** The copy on the disk after the change. Undefined if unknown. */
-function copyAfter(before: Copy | undefined, { record, local, index, forgotten }: Store): Copy | undefined {
+function copyAfter(
+  before: Copy | undefined,
+  { record, local, index, forgotten }: Store
+): Copy | undefined {
   const localAfter = local === undefined ? before?.local : local
   if (forgotten || localAfter === undefined) return undefined
   if (index === undefined) return before && { ...before, local: localAfter }
@@ -132,7 +141,9 @@ function write(storage: Storage, change: Store, before: Copy | undefined): Promi
   if (record === undefined) return storage.write(changesOf(storage, change))
   // If the cached copy has no code, the disk need not be read to learn which sources it uses.
   const usedBefore = () =>
-    before?.record.siblings.every(({ code }) => code === undefined) ? [] : sourcesUsedBy(storage, key)
+    before?.record.siblings.every(({ code }) => code === undefined)
+      ? []
+      : sourcesUsedBy(storage, key)
   return diskSources(storage).write(key, record, usedBefore, (stored) =>
     changesOf(storage, stored === record ? change : { ...change, record: stored })
   )
@@ -154,11 +165,23 @@ function sourcesUsedBy(storage: Storage, key: Key): readonly string[] {
 
 function changesOf(storage: Storage, change: Store): Change[] {
   // The prefix "un" names what is removed. `schedule` is the due time of an entry in the index of timers. `forgotten`: the whole copy is dropped.
-  const { key, record, local, hints, unhints, index, unindex, schedule, unschedule, forgotten, epoch } =
-    change
+  const {
+    key,
+    record,
+    local,
+    hints,
+    unhints,
+    index,
+    unindex,
+    schedule,
+    unschedule,
+    forgotten,
+    epoch
+  } = change
   const name = keyBytes(key)
   const changes: Change[] = []
-  if (unindex !== undefined) changes.push({ space: 'index', key: indexKey(unindex, key), value: null })
+  if (unindex !== undefined)
+    changes.push({ space: 'index', key: indexKey(unindex, key), value: null })
   if (index !== undefined)
     changes.push({ space: 'index', key: indexKey(index.n, key), value: indexValue(index) })
   if (unschedule !== undefined)
@@ -203,7 +226,10 @@ export function storeUptime(storage: Storage, uptime: UptimeRecord): void {
   const value = Buffer.alloc(16)
   value.writeDoubleBE(uptime.since, 0)
   value.writeDoubleBE(uptime.seenAt, 8)
-  void tryWrite(storage, [noteChange(UPTIME, value), noteChange(FULL_UPTIME, JSON.stringify(uptime))])
+  void tryWrite(storage, [
+    noteChange(UPTIME, value),
+    noteChange(FULL_UPTIME, JSON.stringify(uptime))
+  ])
 }
 
 /** For a database that is a copy: forgets which other homes were away. Its node may begin another cluster, and must not wait for the old one's homes. */
@@ -300,7 +326,9 @@ export function read(storage: Storage, effect: Read): Input {
 function nextTimers(storage: Storage, { after, max }: TimerListing): Input {
   const span = { after: after && timerEntryKey(after), limit: max, onCorrupt: () => {} }
   const entries = [...storage.scan('timer', span)]
-  const timers = entries.map(({ key }) => readTimerEntry(key)).filter((timer) => timer !== undefined)
+  const timers = entries
+    .map(({ key }) => readTimerEntry(key))
+    .filter((timer) => timer !== undefined)
   return { type: 'storage.upcoming', timers, last: entries.length < max }
 }
 

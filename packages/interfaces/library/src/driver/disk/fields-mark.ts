@@ -4,7 +4,12 @@ import { type Change, FIELDS_MARK, type Storage } from '@halley/storage'
 import { ifReadable } from './notes.ts'
 import { perStorage } from './per-storage.ts'
 
-const MARK: Change = { space: 'meta', key: FIELDS_MARK, value: new Uint8Array(0), usesReserve: true }
+const MARK: Change = {
+  space: 'meta',
+  key: FIELDS_MARK,
+  value: new Uint8Array(0),
+  usesReserve: true
+}
 
 // A damaged mark counts as missing, so that it is written again.
 const markOf = perStorage((storage) => ({

@@ -2,7 +2,13 @@
 // has left the ring stays out after a crash.
 
 import type { Input } from '@halley/cores'
-import { decodeMembership, encodeMembership, keyBytes, type Membership, ModelError } from '@halley/model'
+import {
+  decodeMembership,
+  encodeMembership,
+  keyBytes,
+  type Membership,
+  ModelError
+} from '@halley/model'
 import { type Storage, StorageError } from '@halley/storage'
 import { noteChange, tryWrite } from './notes.ts'
 

@@ -27,7 +27,8 @@ export class NewcomerNote {
 
   // A disk that refuses the note refuses copies too, which is reported.
   #set(isSet: boolean): void {
-    if (isSet !== this.#isSet) void tryWrite(this.#storage, [noteChange(NOTE, isSet ? 'true' : null)])
+    if (isSet !== this.#isSet)
+      void tryWrite(this.#storage, [noteChange(NOTE, isSet ? 'true' : null)])
     this.#isSet = isSet
   }
 }

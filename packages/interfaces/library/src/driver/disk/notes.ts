@@ -4,10 +4,18 @@ import { type Change, type Storage, StorageError } from '@halley/storage'
 
 /** The change that stores a note, or with null removes it. */
 export function noteChange(name: string, value: Uint8Array | string | null): Change {
-  return { space: 'meta', key: keyBytes(name), value: typeof value === 'string' ? Buffer.from(value) : value }
+  return {
+    space: 'meta',
+    key: keyBytes(name),
+    value: typeof value === 'string' ? Buffer.from(value) : value
+  }
 }
 
-export function writeNote(storage: Storage, name: string, value: Uint8Array | string | null): Promise<void> {
+export function writeNote(
+  storage: Storage,
+  name: string,
+  value: Uint8Array | string | null
+): Promise<void> {
   return storage.write([noteChange(name, value)])
 }
 
@@ -67,5 +75,7 @@ export function readJsonNote<T>(storage: Storage, name: string, ifDamaged?: T): 
 }
 
 export function isDamage(error: unknown): boolean {
-  return error instanceof ModelError || (error instanceof StorageError && error.code === 'CORRUPT_VALUE')
+  return (
+    error instanceof ModelError || (error instanceof StorageError && error.code === 'CORRUPT_VALUE')
+  )
 }

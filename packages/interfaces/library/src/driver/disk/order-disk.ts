@@ -1,6 +1,12 @@
 // The storage adapter for the Raft groups of ordered objects (packages/ordered/order/src/disk). Their keys
 // are stored under a prefix in the database's `meta` space.
-import { type Effect, type Input, type OrderChange, type OrderDisk, withoutMembers } from '@halley/cores'
+import {
+  type Effect,
+  type Input,
+  type OrderChange,
+  type OrderDisk,
+  withoutMembers
+} from '@halley/cores'
 import { type Change, type Storage, StorageError } from '@halley/storage'
 import type { UntimedEvent } from '../../health/event-monitor.ts'
 import { writeMarked } from './fields-mark.ts'
@@ -26,7 +32,11 @@ export function orderDisk(storage: Storage): OrderDisk {
     },
     // Damaged entries are yielded too, in their place in the order of the keys.
     *scan(span) {
-      const remaining = { after: keyOf(span.after), before: keyOf(span.before), reverse: span.reverse }
+      const remaining = {
+        after: keyOf(span.after),
+        before: keyOf(span.before),
+        reverse: span.reverse
+      }
       for (let limit = BATCH_SIZE.first; ; limit = Math.min(4 * limit, BATCH_SIZE.max)) {
         const damaged: Uint8Array[] = []
         let count = 0
@@ -46,7 +56,10 @@ export function orderDisk(storage: Storage): OrderDisk {
 }
 
 /** Answers `order.write`. */
-export function writeOrder(storage: Storage, { changes }: Effect & { type: 'order.write' }): Promise<Input> {
+export function writeOrder(
+  storage: Storage,
+  { changes }: Effect & { type: 'order.write' }
+): Promise<Input> {
   return writeMarked(storage, changes.map(changeOf)).then(written, unwritten)
 }
 
@@ -80,7 +93,9 @@ export async function dropMembers(storage: Storage): Promise<number> {
 }
 
 /** The log's line for a group whose data is damaged or unreadable, or for a peer whose groups were created separately from this node's. */
-export function orderEvent(effect: Effect & { type: 'order.damaged' | 'order.foreign' }): UntimedEvent {
+export function orderEvent(
+  effect: Effect & { type: 'order.damaged' | 'order.foreign' }
+): UntimedEvent {
   if (effect.type === 'order.damaged' && effect.unreadable !== undefined)
     return {
       level: 'error',
@@ -103,7 +118,8 @@ export function orderEvent(effect: Effect & { type: 'order.damaged' | 'order.for
     level: 'error',
     event: 'foundings-differ',
     message: `the ordered objects of ${effect.peer} were set up apart from those of this node. Nothing is merged: the two nodes see different objects`,
-    remedy: 'Export the ordered objects of one side, start its nodes on empty data folders, and import them',
+    remedy:
+      'Export the ordered objects of one side, start its nodes on empty data folders, and import them',
     details: { peer: effect.peer }
   }
 }

@@ -1,7 +1,9 @@
 import type { Storage } from '@halley/storage'
 
 /** Returns a function that gives each storage its own value, which is created on first use. */
-export function perStorage<T extends object>(create: (storage: Storage) => T): (storage: Storage) => T {
+export function perStorage<T extends object>(
+  create: (storage: Storage) => T
+): (storage: Storage) => T {
   const all = new WeakMap<Storage, T>()
   return (storage) => all.getOrInsertComputed(storage, () => create(storage))
 }

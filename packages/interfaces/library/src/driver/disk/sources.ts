@@ -48,7 +48,11 @@ class DiskSources implements StoredSources {
   }
 
   has({ source, hash }: Code): boolean {
-    return this.#hasSharedCode && source.length >= SHARED_CODE_CHARACTERS && this.read(hash) !== undefined
+    return (
+      this.#hasSharedCode &&
+      source.length >= SHARED_CODE_CHARACTERS &&
+      this.read(hash) !== undefined
+    )
   }
 
   /** Undefined also if the source cannot be read: a peer then sends it. */
@@ -64,7 +68,8 @@ class DiskSources implements StoredSources {
   resolve(stored: ObjectRecord, fresh = false): ObjectRecord {
     return withSources(stored, (hash) => {
       const source = (fresh ? undefined : this.#cache.get(hash)) ?? this.#load(hash)
-      if (source === undefined) throw new ModelError('RECORD_INVALID', `the code ${hash} is missing`)
+      if (source === undefined)
+        throw new ModelError('RECORD_INVALID', `the code ${hash} is missing`)
       return source
     })
   }

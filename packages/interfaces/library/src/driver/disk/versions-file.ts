@@ -18,7 +18,9 @@ export class VersionsFile {
   /** @param onFailure called if the disk refuses the versions. The next update tries again */
   constructor(storage: Storage, onFailure: () => void) {
     const lines = (ifReadable(() => readNote(storage, NOTE)) ?? '').matchAll(/^(\S+) (.+)$/gm)
-    this.initial = new Map(lines.map(([, node = '', version = '']) => [node, parsePeerVersion(version)]))
+    this.initial = new Map(
+      lines.map(([, node = '', version = '']) => [node, parsePeerVersion(version)])
+    )
     this.#write = noteWriter(storage, NOTE, onFailure, textOf(this.initial))
   }
 
@@ -33,5 +35,7 @@ export class VersionsFile {
 
 /** A line for each member: its id, a space, and the version as the member announced it. */
 function textOf(versions: StoredVersions): string {
-  return Array.from(versions, ([node, version]) => `${node} ${formatPeerVersion(version)}\n`).join('')
+  return Array.from(versions, ([node, version]) => `${node} ${formatPeerVersion(version)}\n`).join(
+    ''
+  )
 }

@@ -18,7 +18,8 @@ export function cacheOf(
   { id, dropsCache }: { readonly id: string; readonly dropsCache?: (() => boolean) | undefined }
 ): Batch['cache'] {
   if (!isDeployed || !isOrdered(key) || !EVENTS.has(event)) return undefined
-  if (usesCache.peek(hash) === undefined) usesCache.set(hash, isWorkflow(source) || mentionsCache(source))
+  if (usesCache.peek(hash) === undefined)
+    usesCache.set(hash, isWorkflow(source) || mentionsCache(source))
   if (!usesCache.peek(hash)) return undefined
   const isDropped = cacheStamp !== undefined && dropsCache?.() === true
   // The nodes of a test network share one sandbox.

@@ -33,7 +33,13 @@ function isRead(action: SandboxCall): action is SandboxRead {
 function readOf({ id, type, key, payload }: SandboxRead): ReadCall {
   const { method, args } = payload as { method: string; args: { value?: Value }[] }
   const call = [method, ...markUndefined(args.map(({ value }) => value))]
-  return { id, type, key: parseKey(key), method, payload: encodeValue(call, 'the read', PAYLOAD_BYTES) }
+  return {
+    id,
+    type,
+    key: parseKey(key),
+    method,
+    payload: encodeValue(call, 'the read', PAYLOAD_BYTES)
+  }
 }
 
 function callOf(action: Exclude<SandboxCall, SandboxRead>): Call {
@@ -50,7 +56,13 @@ function callOf(action: Exclude<SandboxCall, SandboxRead>): Call {
     return { id, type, key, value: encodeValue(action.value, 'the data of comet.put'), ...named }
   }
   if (action.payload === undefined) return { id, type, key, ...named }
-  return { id, type, key, payload: encodeValue(action.payload, 'the payload', PAYLOAD_BYTES), ...named }
+  return {
+    id,
+    type,
+    key,
+    payload: encodeValue(action.payload, 'the payload', PAYLOAD_BYTES),
+    ...named
+  }
 }
 
 /** @param whereabouts the addresses of nodes, if known */
@@ -62,15 +74,21 @@ export function resultOf(result: CallResult, whereabouts?: () => NodeAddresses):
 }
 
 // An empty result resolves the handler's promise with undefined.
-function answerOf(answer: CallAnswer, whereabouts: (() => NodeAddresses) | undefined): { value?: Value } {
+function answerOf(
+  answer: CallAnswer,
+  whereabouts: (() => NodeAddresses) | undefined
+): { value?: Value } {
   if ('absent' in answer) return {}
-  if ('value' in answer) return { value: decodeBoxed(answer.value, 'the answer', PLAIN_VALUE_BYTES) }
-  if ('nodes' in answer) return { value: describeNodes(answer.nodes, whereabouts, answer.unreachable) }
+  if ('value' in answer)
+    return { value: decodeBoxed(answer.value, 'the answer', PLAIN_VALUE_BYTES) }
+  if ('nodes' in answer)
+    return { value: describeNodes(answer.nodes, whereabouts, answer.unreachable) }
   return { value: answer.answers.map(nodeAnswer) }
 }
 
 function nodeAnswer(answer: NodeAnswer): Value {
-  if ('value' in answer) return { node: answer.node, value: decodeBoxed(answer.value, 'the answer') }
+  if ('value' in answer)
+    return { node: answer.node, value: decodeBoxed(answer.value, 'the answer') }
   if (!('failure' in answer)) return { node: answer.node }
   const { code, message } = answer.failure
   return { node: answer.node, error: { code, message } }

@@ -37,7 +37,13 @@ import {
   type Resumption,
   type Waiting
 } from '@halley/objects'
-import type { Batch, CallResult, Sandbox, Outcome as SandboxOutcome, StoredOutcome } from '@halley/sandbox'
+import type {
+  Batch,
+  CallResult,
+  Sandbox,
+  Outcome as SandboxOutcome,
+  StoredOutcome
+} from '@halley/sandbox'
 import { cacheOf } from './cached.ts'
 import { resultOf } from './calls.ts'
 import { HeldLog } from './held-log.ts'
@@ -133,7 +139,8 @@ class Evaluation {
     this.#invocations = invocations
     this.#first = invocations[0] as Invocation
     this.#node = node
-    this.#held = invocations.length > 1 && node.logs !== undefined ? new HeldLog(node.logs) : undefined
+    this.#held =
+      invocations.length > 1 && node.logs !== undefined ? new HeldLog(node.logs) : undefined
     this.#laterFacts = this.#held === undefined ? node : { ...node, logs: this.#held }
     this.#state = this.#first.state
     this.#local = this.#first.local
@@ -162,7 +169,10 @@ class Evaluation {
     const { attachments, isDeployed, source } = this.#first
     const readBytes = isDeployed && isWorkflow(source) ? RUN_ROW_BYTES.read : undefined
     this.#transactions ??= []
-    this.#transactions[index] = new RowTransaction(this.#changed ?? (attachments as Attachments), readBytes)
+    this.#transactions[index] = new RowTransaction(
+      this.#changed ?? (attachments as Attachments),
+      readBytes
+    )
     return this.#transactions[index]
   }
 
@@ -171,7 +181,13 @@ class Evaluation {
     const { attachments } = this.#first
     const invocation = index === 0 ? this.#first : this.#laterInvocation(index)
     const facts = index === 0 ? this.#node : this.#laterFacts
-    const outcome = translateOutcome(this.#sandbox, invocation, facts, found, this.#transactions?.[index])
+    const outcome = translateOutcome(
+      this.#sandbox,
+      invocation,
+      facts,
+      found,
+      this.#transactions?.[index]
+    )
     if ('chain' in outcome && attachments)
       this.#outcomes.push({ ...outcome, begun: this.#begun(invocation, index) })
     else this.#outcomes.push(this.#held?.attachTo(outcome) ?? outcome)
@@ -237,11 +253,13 @@ async function resume(
   const invocation = begun?.invocation ?? given
   const translated = (outcome: SandboxOutcome) =>
     translateOutcome(sandbox, invocation, node, outcome, begun?.rows())
-  const callResults = (): readonly CallResult[] => results.map((result) => resultOf(result, node.whereabouts))
+  const callResults = (): readonly CallResult[] =>
+    results.map((result) => resultOf(result, node.whereabouts))
   try {
     return translated(await sandbox.resume(chain, callResults()))
   } catch (error) {
-    if (!(error instanceof RangeError)) return logRefusal(invocation, node, refused(error, NO_USAGE))
+    if (!(error instanceof RangeError))
+      return logRefusal(invocation, node, refused(error, NO_USAGE))
     // A result is larger than a handler may receive.
     const tooLarge = { code: 'VALUE_TOO_LARGE', message: error.message }
     const rejections = results.map(({ id }) => ({ id, ok: false, error: tooLarge }) as const)

@@ -74,12 +74,18 @@ export class Job {
       : this.#finished(effect, invocation, since, found)
   }
 
-  #finished(effect: RunEffect, invocation: Invocation, since: number, outcomes: JobOutcomes): FinishedInput {
+  #finished(
+    effect: RunEffect,
+    invocation: Invocation,
+    since: number,
+    outcomes: JobOutcomes
+  ): FinishedInput {
     const outcome = outcomes[0]
     const event = invocation.isCall ? 'call' : invocation.event
     const msEach = (steadyMs() - since) / outcomes.length
     this.#parts.counters.timings.add('handler', event, msEach, outcomes.length)
-    if (!('chain' in outcome) && !invocation.isTrial) count(this.#parts, this.#facts.id, invocation, outcome)
+    if (!('chain' in outcome) && !invocation.isTrial)
+      count(this.#parts, this.#facts.id, invocation, outcome)
     const finished = { type: 'sandbox.finished', turn: effect.turn, outcome } as const
     return 'behind' in effect && effect.behind
       ? { ...finished, behind: outcomes.slice(1) as LaterOutcome[] }
@@ -107,6 +113,7 @@ function count(
   countInvocation(counters, invocation.event, code)
   counters.add('instructions', outcome.usage.instructions)
   const isRunEvent = outcome.ok && outcome.stateChanged && hasRunHandlers(outcome.handlers)
-  if (isRunEvent && invocation.event !== 'upgrade') countRunEvent(counters, invocation.state, outcome.state)
+  if (isRunEvent && invocation.event !== 'upgrade')
+    countRunEvent(counters, invocation.state, outcome.state)
   onRun?.(self, invocation, outcome)
 }

@@ -35,7 +35,11 @@ export function outcomeOf(outcome: Finished | Stored | Failed, invocation: Invoc
   try {
     translated = outcome.ok
       ? encodeSuccess(outcome, usage, invocation)
-      : { ok: false, failure: failureOf({ ...outcome.error, ...longRunOf(outcome, invocation) }), usage }
+      : {
+          ok: false,
+          failure: failureOf({ ...outcome.error, ...longRunOf(outcome, invocation) }),
+          usage
+        }
   } catch (error) {
     translated = refused(error, usage)
   }
@@ -87,14 +91,22 @@ function encodeSuccess(outcome: Finished | Stored, usage: Usage, given: Invocati
     handlers,
     usage
   }
-  if ('cacheStamp' in outcome && outcome.cacheStamp !== undefined) success.cacheStamp = outcome.cacheStamp
+  if ('cacheStamp' in outcome && outcome.cacheStamp !== undefined)
+    success.cacheStamp = outcome.cacheStamp
   if (outcome.hasReadClock) success.hasReadClock = true
   const storedReply = 'storedReply' in outcome ? outcome.storedReply : undefined
   if (storedReply !== undefined) success.reply = withinSize(storedReply, 'the reply', replyBytes)
-  else if (outcome.reply !== undefined) success.reply = encodeValue(outcome.reply, 'the reply', replyBytes)
+  else if (outcome.reply !== undefined)
+    success.reply = encodeValue(outcome.reply, 'the reply', replyBytes)
   return actions.length === 0
     ? success
-    : Object.assign(success, repliesOf(actions), timersOf(actions), sendsOf(actions), crdtPartsOf(actions))
+    : Object.assign(
+        success,
+        repliesOf(actions),
+        timersOf(actions),
+        sendsOf(actions),
+        crdtPartsOf(actions)
+      )
 }
 
 /** A write of a crdt field changes the stored state, even if the field keeps its value. */

@@ -51,7 +51,8 @@ const HIDDEN_OF_CALLER: ReadonlySet<string> = new Set<keyof Caller>([
 
 function shownOf(caller: Caller): Mutable<NonNullable<SandboxEvent['caller']>> {
   const shown: Record<string, unknown> = {}
-  for (const name in caller) if (!HIDDEN_OF_CALLER.has(name)) shown[name] = caller[name as keyof Caller]
+  for (const name in caller)
+    if (!HIDDEN_OF_CALLER.has(name)) shown[name] = caller[name as keyof Caller]
   return shown as unknown as Caller
 }
 

@@ -69,7 +69,8 @@ export class SandboxOnDemand implements Sandbox {
 
   async resume(chain: string, results: readonly CallResult[]): Promise<Outcome> {
     const sandbox = this.#sandbox
-    if (sandbox === undefined) return failed('CHAIN_LOST', 'the sandbox that held the chain has ended')
+    if (sandbox === undefined)
+      return failed('CHAIN_LOST', 'the sandbox that held the chain has ended')
     return this.#using(() => sandbox.resume(chain, results))
   }
 

@@ -71,8 +71,12 @@ function withMarks(outcome: Finished | Stored, { source }: Invocation): Finished
   const marked = (action: Action): Action => {
     if (action.type !== 'send') return action
     const absent =
-      action.undefinedAt?.length && !meaningOf(source).hasUndefinedArguments ? [] : action.undefinedAt
-    const args = markUndefined(action.args.map((arg, index) => (absent?.includes(index) ? undefined : arg)))
+      action.undefinedAt?.length && !meaningOf(source).hasUndefinedArguments
+        ? []
+        : action.undefinedAt
+    const args = markUndefined(
+      action.args.map((arg, index) => (absent?.includes(index) ? undefined : arg))
+    )
     const isSame = args.every((arg, index) => arg === action.args[index])
     return isSame ? action : { ...action, args }
   }
@@ -80,7 +84,11 @@ function withMarks(outcome: Finished | Stored, { source }: Invocation): Finished
 }
 
 /** Names the method in a failure, and logs the failure. */
-export function logRefusal(invocation: Invocation, { logs }: OutcomeFacts, outcome: Outcome): Outcome {
+export function logRefusal(
+  invocation: Invocation,
+  { logs }: OutcomeFacts,
+  outcome: Outcome
+): Outcome {
   if (outcome.ok) return outcome
   const { key, event } = invocation
   const failure = namedFailure(outcome.failure, invocation)

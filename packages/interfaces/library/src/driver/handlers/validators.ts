@@ -142,7 +142,11 @@ async function verdictOf(
   const outcome = await sandbox.invoke({
     code: source,
     event: { type: 'validate', incoming, time: 0, seed: '' },
-    limits: { ...sandboxLimits(OBJECT_LIMITS), ...codeLimits(source), ...(isTrial && TRIAL_LIMITS) },
+    limits: {
+      ...sandboxLimits(OBJECT_LIMITS),
+      ...codeLimits(source),
+      ...(isTrial && TRIAL_LIMITS)
+    },
     key: signedKey(key),
     // Anyone can create keys, so all validators together get only the sandbox time of two objects.
     fairness: isTrial ? 'quick validators' : 'slow validators'
@@ -150,7 +154,9 @@ async function verdictOf(
   if (isTrial && !outcome.ok && outcome.error.code === 'STEPS_EXCEEDED') return undefined
   // An entry of the kind `rules` brings the validator itself. It is valid if that code loads.
   if (entry.kind === 'rules')
-    return !outcome.ok && outcome.error.code === 'CODE_INVALID' ? { refusal: outcome.error.message } : {}
+    return !outcome.ok && outcome.error.code === 'CODE_INVALID'
+      ? { refusal: outcome.error.message }
+      : {}
   if (outcome.ok) return outcome.reply === true ? {} : { refusal: 'onValidate did not return true' }
   const { code, message } = outcome.error
   const isFault = NOT_THE_HANDLERS_FAULT.has(code) || code === 'WALL_CLOCK_EXCEEDED'
@@ -158,8 +164,11 @@ async function verdictOf(
 }
 
 function shownEntry({ author, name, seq, kind, body }: SignedEntry): Value {
-  if (kind === 'value') return { author, name, seq, value: boxedFromJson(parseJsonText(body, 'the value')) }
-  return kind === 'deleted' ? { author, name, seq, deleted: true } : { author, name, seq, encrypted: body }
+  if (kind === 'value')
+    return { author, name, seq, value: boxedFromJson(parseJsonText(body, 'the value')) }
+  return kind === 'deleted'
+    ? { author, name, seq, deleted: true }
+    : { author, name, seq, encrypted: body }
 }
 
 /** A queue that is round-robin at each level of its items' paths, so many names on one level gain no turns on the level above. */

@@ -44,7 +44,8 @@ export function checkedLookup(resolve: Resolve, allowsPrivate: boolean): LookupF
       return addresses as [LookupAddress]
     })
     allowed.then(
-      (addresses) => (all ? done(null, addresses) : done(null, addresses[0].address, addresses[0].family)),
+      (addresses) =>
+        all ? done(null, addresses) : done(null, addresses[0].address, addresses[0].family),
       (error) => done(error, '')
     )
   }

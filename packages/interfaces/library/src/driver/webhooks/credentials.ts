@@ -24,12 +24,16 @@ const COLLECTION =
 export function credentialsIn(url: URL, headers: readonly Header[]): string[] {
   const segments = url.pathname.split('/')
   const found = [
-    ...segments.filter((segment, at) => !COLLECTION.test(segments[at - 1] ?? '') && looksSecret(segment)),
+    ...segments.filter(
+      (segment, at) => !COLLECTION.test(segments[at - 1] ?? '') && looksSecret(segment)
+    ),
     ...inPairs(url.search.slice(1).split('&')),
     ...headers.flatMap(inHeader)
   ]
   // Parts of a credential count too: both sides of `id:key`, and the signature of a JWT. A JWT's other parts also occur in other tokens.
-  const parts = found.flatMap((one) => [...one.split(':'), one.split('.').at(-1) ?? ''].filter(looksSecret))
+  const parts = found.flatMap((one) =>
+    [...one.split(':'), one.split('.').at(-1) ?? ''].filter(looksSecret)
+  )
   return [...new Set([...found, ...parts])]
 }
 

@@ -92,7 +92,8 @@ const OWN_HEADERS =
 
 /** @throws HalleyError WEBHOOKS_INVALID */
 export function destinationsOf(given: unknown = {}): Destinations {
-  if (!isPlainObject(given)) throw invalid('the webhooks are an object with a destination under each name')
+  if (!isPlainObject(given))
+    throw invalid('the webhooks are an object with a destination under each name')
   return new Map(
     Object.entries(given).map(([name, options]) => {
       if (!isClassName(name))
@@ -153,7 +154,9 @@ function destinationOf(options: unknown): Destination {
     classes.length === 0 ||
     !classes.every((one) => one === '*' || isClassName(one))
   )
-    throw invalid('"classes" has to list the classes that may use it, or "*" for all ordered objects')
+    throw invalid(
+      '"classes" has to list the classes that may use it, or "*" for all ordered objects'
+    )
   if (typeof allowsPrivate !== 'boolean') throw invalid('"private" has to be true or false')
   if (typeof quoteKey !== 'boolean') throw invalid('"quoteKey" has to be true or false')
   if (!isPlainObject(headers)) throw invalid('"headers" has to be an object')
@@ -162,7 +165,9 @@ function destinationOf(options: unknown): Destination {
   const [masked, revealed] = [readAll(mask, '"mask"'), readAll(reveal, '"reveal"')]
   if (masked.some(({ length }) => length < SHORTEST_CREDENTIAL))
     throw invalid(`each text of "mask" needs at least ${SHORTEST_CREDENTIAL} characters`)
-  const found = credentialsIn(url, sent).filter((one) => !revealed.some((text) => text.includes(one)))
+  const found = credentialsIn(url, sent).filter(
+    (one) => !revealed.some((text) => text.includes(one))
+  )
   return {
     url,
     base: baseOf(alias),
@@ -185,7 +190,9 @@ function httpUrlOf(text: string, what: string): URL {
 function timeoutOf(given: unknown): Millis {
   const ms = unlessInvalid(() => durationMs(given as string | number))
   if (ms !== undefined && ms >= 100 && ms <= LONGEST_TIMEOUT_MS) return ms
-  throw invalid('"timeout" has to be from 100 ms to ten minutes: text such as "90s", or milliseconds')
+  throw invalid(
+    '"timeout" has to be from 100 ms to ten minutes: text such as "90s", or milliseconds'
+  )
 }
 
 function signingKeyOf(secret: string): Buffer {
@@ -221,7 +228,8 @@ function readCredential(credential: unknown, what: string): string {
   if (typeof env !== 'string' && typeof file !== 'string')
     throw invalid(`${what} has to be text, { "env": NAME } or { "file": PATH }`)
   const text = (typeof env === 'string' ? process.env[env] : read(file as string))?.trim()
-  if (!text) throw invalid(`${typeof env === 'string' ? `the environment variable ${env}` : file} is empty`)
+  if (!text)
+    throw invalid(`${typeof env === 'string' ? `the environment variable ${env}` : file} is empty`)
   return text
 }
 

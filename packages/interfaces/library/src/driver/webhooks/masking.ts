@@ -26,7 +26,16 @@ const HELD_BYTES = 64 * 1024
 
 const STARS = Buffer.from('***')
 
-const ENTITIES = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'", sol: '/', plus: '+', equals: '=' }
+const ENTITIES = {
+  amp: '&',
+  lt: '<',
+  gt: '>',
+  quot: '"',
+  apos: "'",
+  sol: '/',
+  plus: '+',
+  equals: '='
+}
 
 interface Decoded {
   readonly text: string
@@ -57,7 +66,9 @@ export class Mask {
   }
 
   apply(body: Buffer): Buffer {
-    return this.isEmpty ? body : hidden(body, this.#marks(decodings(undecoded(body.toString('latin1')))))
+    return this.isEmpty
+      ? body
+      : hidden(body, this.#marks(decodings(undecoded(body.toString('latin1')))))
   }
 
   /** For the start of a stream: masks the part that no further bytes can change, and returns the rest separately. */
@@ -106,7 +117,11 @@ export class Mask {
   *#find(text: string): Generator<Range> {
     const searched = withPluses(text)
     for (const form of this.#forms)
-      for (let at = searched.indexOf(form); at >= 0; at = searched.indexOf(form, at + form.length)) {
+      for (
+        let at = searched.indexOf(form);
+        at >= 0;
+        at = searched.indexOf(form, at + form.length)
+      ) {
         const end = at + form.length
         const isInWord = /[a-z0-9]/i.test(text.charAt(at - 1) + text.charAt(end))
         if (form.length >= UNMISTAKABLE || !isInWord) yield [at, end]
@@ -118,7 +133,8 @@ export class Mask {
     if (!text.includes('\n')) return
     const { joined, positions } = unwrapped(text)
     for (const [at, end] of this.#find(joined))
-      if (end - at >= UNMISTAKABLE) yield [positions[at] as number, (positions[end - 1] as number) + 1]
+      if (end - at >= UNMISTAKABLE)
+        yield [positions[at] as number, (positions[end - 1] as number) + 1]
   }
 }
 
@@ -184,7 +200,9 @@ function spellingsOf(credential: string): string[] {
     // PHP, Go and .NET escape more than JSON requires.
     json.replaceAll('/', '\\/'),
     json.replace(/[<>&]/g, (one) => `\\u00${hex(one)}`),
-    credential.replace(/[\\<>&'"+`]/g, (one) => (one === '\\' ? '\\\\' : `\\u00${hex(one).toUpperCase()}`)),
+    credential.replace(/[\\<>&'"+`]/g, (one) =>
+      one === '\\' ? '\\\\' : `\\u00${hex(one).toUpperCase()}`
+    ),
     credential.replace(/[^\w.~-]/g, (one) => `%${hex(one).toUpperCase()}`),
     credential.replace(/[^\w.~!*'()-]/g, (one) => `%${hex(one).toUpperCase()}`),
     credential.replace(
@@ -202,7 +220,10 @@ function formsOf(credential: string): string[] {
       .toString('base64')
       .slice(Math.ceil((offset * 4) / 3), Math.floor(((offset + bytes.length) * 4) / 3))
   )
-  const base64 = [bytes.toString('base64'), ...embedded.filter(({ length }) => length >= UNMISTAKABLE)]
+  const base64 = [
+    bytes.toString('base64'),
+    ...embedded.filter(({ length }) => length >= UNMISTAKABLE)
+  ]
   const urlSafe = base64.map((text) => text.replaceAll('+', '-').replaceAll('/', '_'))
   const hex = bytes.toString('hex')
   return [credential, hex, hex.toUpperCase(), ...base64, ...urlSafe]
@@ -220,7 +241,9 @@ function undecoded(text: string): Decoded {
 function decodings(original: Decoded, isStart = false): Decoded[] {
   const trimmed = (step: Decoded): Decoded => {
     const open = isStart ? OPEN_ESCAPE.exec(step.text.slice(-12))?.[0] : undefined
-    return open === undefined ? step : { text: step.text.slice(0, -open.length), origins: step.origins }
+    return open === undefined
+      ? step
+      : { text: step.text.slice(0, -open.length), origins: step.origins }
   }
   const all = [trimmed(original)]
   for (let last = all[0] as Decoded; all.length <= STEPS; all.push(last)) {

@@ -37,10 +37,15 @@ export class Poster {
   readonly #users: DestinationUsers
   readonly #open = new Map<number, AbortController>()
 
-  constructor(destinations: Destinations, resolve: Resolve = (host) => lookup(host, { all: true })) {
+  constructor(
+    destinations: Destinations,
+    resolve: Resolve = (host) => lookup(host, { all: true })
+  ) {
     this.#targets = new Map([...destinations].map(([name, one]) => [name, targetOf(one, resolve)]))
     this.#urls = new Map([...destinations].map(([name, { url }]) => [name, baseOf(url)]))
-    this.#users = Object.fromEntries([...destinations].map(([name, { classes }]) => [name, classes]))
+    this.#users = Object.fromEntries(
+      [...destinations].map(([name, { classes }]) => [name, classes])
+    )
   }
 
   /** The URL to connect to, or why there is none. The cores see neither the URL of a webhook, nor what is behind an alias. */
@@ -60,8 +65,13 @@ export class Poster {
     const signal = AbortSignal.timeout(timeoutMs)
     let responseStart = () => ''
     try {
-      const own: Record<string, string> = body === undefined ? {} : { 'content-type': String(contentType) }
-      const options = { method, headers: headersOf(webhook, target, now(), own), maxHeaderSize: HEADER_BYTES }
+      const own: Record<string, string> =
+        body === undefined ? {} : { 'content-type': String(contentType) }
+      const options = {
+        method,
+        headers: headersOf(webhook, target, now(), own),
+        maxHeaderSize: HEADER_BYTES
+      }
       const { sent, response: arriving } = send(url, target, { ...options, signal }, body)
       responseStart = recordStart(sent)
       const response = await arriving
@@ -80,7 +90,12 @@ export class Poster {
   }
 
   /** Makes the request of a workflow, until it ends or `disconnect` is called with its id. */
-  request(id: number, request: HttpRequest, now: number, report: (event: ResponseEvent) => void): void {
+  request(
+    id: number,
+    request: HttpRequest,
+    now: number,
+    report: (event: ResponseEvent) => void
+  ): void {
     const controller = new AbortController()
     this.#open.set(id, controller)
     const target = this.#targets.get(request.destination) as Target

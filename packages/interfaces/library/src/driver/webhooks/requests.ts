@@ -41,7 +41,10 @@ export async function exchange(
     // What the mask holds back may be a part of a credential, so it is lost with the rest.
     if (hasResponded) report({ problem: `the response broke off (${code || 'closed'})` })
     else if (code.startsWith('HPE_'))
-      report({ problem: `the head of the response is malformed or too large (${code})`, isFinal: true })
+      report({
+        problem: `the head of the response is malformed or too large (${code})`,
+        isFinal: true
+      })
     else report(problemOf(error))
   }
 }
@@ -58,7 +61,8 @@ function headOf(
   { statusCode = 0, statusMessage = '', rawHeaders }: IncomingMessage,
   mask: Mask
 ): ResponseHead {
-  const masked = (text: string): string => mask.apply(Buffer.from(text, 'latin1')).toString('latin1')
+  const masked = (text: string): string =>
+    mask.apply(Buffer.from(text, 'latin1')).toString('latin1')
   const headers = rawHeaders.flatMap(
     (name, at): HeaderList =>
       at % 2 === 0 ? [[masked(name).toLowerCase(), masked(rawHeaders[at + 1] as string)]] : []

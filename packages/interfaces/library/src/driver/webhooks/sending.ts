@@ -26,7 +26,11 @@ export function send(
   body: Uint8Array | undefined
 ): { readonly sent: ClientRequest; readonly response: Promise<IncomingMessage> } {
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
-  const sent = (url.protocol === 'https:' ? https : http).request(url, { ...options, agent }, resolve)
+  const sent = (url.protocol === 'https:' ? https : http).request(
+    url,
+    { ...options, agent },
+    resolve
+  )
   sent
     .on('error', reject)
     // A response that switches protocols ends the request without an error.

@@ -1,6 +1,13 @@
 // Opens the channels of one swarm, and exchanges the greetings on them (greeting.ts).
 import type { TopicPeer } from '../topics.ts'
-import { type Greeting, type Role, readGreeting, type Secret, sendGreeting, VERSION } from './greeting.ts'
+import {
+  type Greeting,
+  type Role,
+  readGreeting,
+  type Secret,
+  sendGreeting,
+  VERSION
+} from './greeting.ts'
 import type { Routes } from './routes.ts'
 import { UNREAD_BYTES } from './socket.ts'
 import { type After, Wire } from './wire.ts'
@@ -52,7 +59,8 @@ export class Dialler {
     this.#send(wire, 'dialler', said)
     const answer = await readGreeting(wire, after)
     signal.removeEventListener('abort', abort)
-    const isProved = answer !== undefined && secret.isProved(answer, 'acceptor', wire.channel.peer, self)
+    const isProved =
+      answer !== undefined && secret.isProved(answer, 'acceptor', wire.channel.peer, self)
     return isProved && !signal.aborted ? answer : void abort()
   }
 

@@ -26,7 +26,8 @@ export async function dialFurther(
 ): Promise<[Wire, Greeting]> {
   const wire = await dialler.connect(id, multiaddrs, dial)
   const answer = wire && (await dialler.greet(wire, { count, isFurther: true }, dial.signal))
-  if (wire === undefined || answer === undefined) throw socketError('ECONNRESET', 'the peer does not answer')
+  if (wire === undefined || answer === undefined)
+    throw socketError('ECONNRESET', 'the peer does not answer')
   if (answer.refusal === undefined) return [wire, answer]
   wire.abort()
   const why = Object.entries(REFUSALS).find(([name]) => name === answer.refusal)?.[1]

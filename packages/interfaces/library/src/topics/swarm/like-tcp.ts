@@ -8,7 +8,10 @@ export interface Clock {
   readonly now: () => number
 }
 
-export function socketError(code: 'ENOTCONN' | 'ECONNREFUSED' | 'ECONNRESET', message: string): Error {
+export function socketError(
+  code: 'ENOTCONN' | 'ECONNREFUSED' | 'ECONNRESET',
+  message: string
+): Error {
   return Object.assign(new Error(message), { code })
 }
 
@@ -50,7 +53,8 @@ export abstract class LikeTcp extends Duplex {
     this.#cancelTimeout = this.#clock.after(ms, () => {
       this.#cancelTimeout = undefined
       if (this.usedAt === since) this.emit('timeout')
-      else this.#awaitTimeout(Math.max(0, this.usedAt + (this.timeout as number) - this.#clock.now()))
+      else
+        this.#awaitTimeout(Math.max(0, this.usedAt + (this.timeout as number) - this.#clock.now()))
     })
   }
 

@@ -120,12 +120,20 @@ export class Moves {
     if (await dialler.greet(wire, { count, moves: count }, attempt.signal)) socket.move(wire, true)
   }
 
-  async #resume({ socket, id, greeting, dialled: count }: Tended, attempt: AbortController): Promise<void> {
+  async #resume(
+    { socket, id, greeting, dialled: count }: Tended,
+    attempt: AbortController
+  ): Promise<void> {
     const { dialler, addressesOf } = this.#parts
     if (count === undefined && addressesOf(id).length === 0) return
     const wire = await dialler.connect(id, addressesOf(id), attempt, RESUME_MS)
     // The dial has a use even so: if the peer has restarted, the new connection ends the old one.
-    if (wire === undefined || !socket.isSilent || count === undefined || greeting.version === undefined)
+    if (
+      wire === undefined ||
+      !socket.isSilent ||
+      count === undefined ||
+      greeting.version === undefined
+    )
       return wire?.abort()
     const answer = await dialler.greet(wire, { count, moves: count, resumes: true }, attempt.signal)
     if (answer === undefined) return

@@ -78,7 +78,9 @@ export class Peers {
   startDials(now: number): Target[] {
     const isDue = ({ sightings, retryAt }: Peer): boolean => sightings.size > 0 && retryAt <= now
     const isOverdue = ({ sightings, announcedAt = now }: Peer): number =>
-      Number(sightings.keys().every((source) => source === 'topic') && now - announcedAt > OVERDUE_MS)
+      Number(
+        sightings.keys().every((source) => source === 'topic') && now - announcedAt > OVERDUE_MS
+      )
     const due = this.#in('idle')
       .filter(isDue)
       .sort((a, b) => isOverdue(a) - isOverdue(b) || a.failures - b.failures || a.lot - b.lot)
@@ -93,7 +95,9 @@ export class Peers {
   }
 
   addressesOf(id: string): TopicPeer['multiaddrs'] {
-    return [...(this.#peers.get(id)?.sightings.values() ?? [])].flatMap(({ multiaddrs }) => multiaddrs)
+    return [...(this.#peers.get(id)?.sightings.values() ?? [])].flatMap(
+      ({ multiaddrs }) => multiaddrs
+    )
   }
 
   /** When `startDials` may have more, if nothing else happens. */
@@ -143,7 +147,8 @@ export class Peers {
 
   /** A backoff. Its jitter keeps the peers of a relay that has failed from coming back all at once. */
   pauseMs(retries: number, isPatient = false): number {
-    const longestMs = LONGEST_PAUSE_MS[isPatient || this.#in('open').length > 0 ? 'usually' : 'alone']
+    const longestMs =
+      LONGEST_PAUSE_MS[isPatient || this.#in('open').length > 0 ? 'usually' : 'alone']
     return Math.round((backoffMs(retries, FIRST_PAUSE_MS, longestMs) * (1 + this.#random())) / 2)
   }
 

@@ -12,8 +12,10 @@ export async function realSwarms(
   { mdns, mainline, visitor, bootstrap = [] }: CreateNodeOptions,
   warn: SwarmParts['warn']
 ): Promise<Swarms> {
-  const isHome = (peer: string): boolean => network.peers().some(({ id, visitor }) => id === peer && !visitor)
-  const hasNetwork = (): boolean => bootstrap.length > 0 || network.peers().some(({ visitor }) => !visitor)
+  const isHome = (peer: string): boolean =>
+    network.peers().some(({ id, visitor }) => id === peer && !visitor)
+  const hasNetwork = (): boolean =>
+    bootstrap.length > 0 || network.peers().some(({ visitor }) => !visitor)
   const meet =
     mainline &&
     (await import('@halley/mainline/meetings')).meetings(

@@ -45,7 +45,11 @@ export class Routes {
   }
 
   /** Prefers a direct connection. @throws Error if the peer cannot be reached */
-  async open(id: string, addresses: TopicPeer['multiaddrs'], signal: AbortSignal): Promise<Channel> {
+  async open(
+    id: string,
+    addresses: TopicPeer['multiaddrs'],
+    signal: AbortSignal
+  ): Promise<Channel> {
     const meeting = this.#meeting
     if (meeting === undefined || this.#channels.hasDirect(id))
       return this.#channels.open(id, addresses, signal)

@@ -152,7 +152,8 @@ export class Socket extends LikeTcp implements SwarmSocket {
   leave(): void {
     const close = (): void => {
       this.#sayBye(LEFT, 'this node has left the topic')
-      if (this.#hasPeerEnded && !this.readableEnded) this.prependOnceListener('end', () => this.destroy())
+      if (this.#hasPeerEnded && !this.readableEnded)
+        this.prependOnceListener('end', () => this.destroy())
       else this.destroy()
     }
     this.#limitClosing()
@@ -203,7 +204,8 @@ export class Socket extends LikeTcp implements SwarmSocket {
   override _final(done: (error?: Error) => void): void {
     this.#hasEnded = true
     this.#signal(FRAME.end, this.#received)
-    const isDelivered = (): boolean => (this.#over ? this.#confirmed === this.#sent : this.#isEndConfirmed)
+    const isDelivered = (): boolean =>
+      this.#over ? this.#confirmed === this.#sent : this.#isEndConfirmed
     this.#until(isDelivered).then(() => done(), done)
   }
 

@@ -95,7 +95,8 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
       onChannel,
       onChange: () => this.update(),
       // A network has relays.
-      onWarning: (error) => (Object(error).code === 'NO_DIRECT_PATH' && this.#hasNetwork) || this.#warn(error)
+      onWarning: (error) =>
+        (Object(error).code === 'NO_DIRECT_PATH' && this.#hasNetwork) || this.#warn(error)
     })
     const dialler = new Dialler({
       self,
@@ -106,7 +107,13 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
       isOnRing: this.#peers.isOnRing
     })
     const addressesOf = (id: string) => this.#peers.addressesOf(id)
-    this.#moves = new Moves({ dialler, routes, after, addressesOf, onSilent: () => this.#searchSoon() })
+    this.#moves = new Moves({
+      dialler,
+      routes,
+      after,
+      addressesOf,
+      onSilent: () => this.#searchSoon()
+    })
     this.#routes = routes
     this.#dialler = dialler
     setMaxListeners(0, this.#leaving.signal)
@@ -175,10 +182,14 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
 
   async #announce(retries: number): Promise<void> {
     try {
-      await this.#parts.topics.announce(this.#settings.secret.topic, { signal: this.#leaving.signal })
+      await this.#parts.topics.announce(this.#settings.secret.topic, {
+        signal: this.#leaving.signal
+      })
     } catch (error) {
       this.#failed(error as Error)
-      return this.#schedule('announce', this.#peers.pauseMs(retries), () => this.#announce(retries + 1))
+      return this.#schedule('announce', this.#peers.pauseMs(retries), () =>
+        this.#announce(retries + 1)
+      )
     }
     this.#isAnnounced = true
     void this.#search()
@@ -232,11 +243,13 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     const { lan } = this.#parts
     const { mainline } = this.#routes
     const asksNetwork = mainline === undefined || this.#hasNetwork
-    const hasSearched = mainline === 'searched' || (asksNetwork && this.#isAnnounced && this.#hasSearched)
+    const hasSearched =
+      mainline === 'searched' || (asksNetwork && this.#isAnnounced && this.#hasSearched)
     const mainlineFailure = mainline instanceof Error ? mainline : undefined
     const failure =
       mainline === 'searching' ? undefined : asksNetwork ? this.#networkFailure : mainlineFailure
-    if (!hasSearched && failure !== undefined && lan === undefined) return this.#ready.reject(failure)
+    if (!hasSearched && failure !== undefined && lan === undefined)
+      return this.#ready.reject(failure)
     const hasMet = this.#links.size > 0 && (lan ?? mainline) !== undefined
     // The events of the new sockets come first.
     if ((hasSearched || hasMet || failure !== undefined) && !this.#peers.isTrying)
@@ -256,7 +269,8 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     const now = this.#parts.now()
     const { lan, meet } = this.#parts
     if (lan && this.#settings.dial) this.#peers.found('lan', lan.peers(), true, now)
-    if (meet && this.#settings.dial) this.#peers.found('mainline', this.#routes.mainlinePeers(), true, now)
+    if (meet && this.#settings.dial)
+      this.#peers.found('mainline', this.#routes.mainlinePeers(), true, now)
     for (const peer of this.#peers.startDials(now)) void this.#dial(peer)
     this.#moves.update()
     this.#schedule('dial', this.#peers.nextDialAt(now) - now, () => this.update())
@@ -292,7 +306,12 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
       throw socketError('ECONNREFUSED', 'the peer runs a release of Halley without further sockets')
     const [count, dial] = [++this.#count, new AbortController()]
     this.#dials.set(`${id} ${count}`, dial)
-    const dialled = dialFurther(this.#dialler, { id, multiaddrs: this.#peers.addressesOf(id) }, count, dial)
+    const dialled = dialFurther(
+      this.#dialler,
+      { id, multiaddrs: this.#peers.addressesOf(id) },
+      count,
+      dial
+    )
     this.#parts.awaited?.(dialled)
     const [wire, answer] = await dialled.finally(() => this.#dials.delete(`${id} ${count}`))
     const socket = this.#socketOn(wire, answer, count, () => {})
@@ -303,7 +322,8 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
   #refuses(id: string): boolean {
     try {
       const answer: unknown = this.#settings.refuse(id)
-      if (answer instanceof Promise) throw new TypeError('refuse has to answer at once, not with a promise')
+      if (answer instanceof Promise)
+        throw new TypeError('refuse has to answer at once, not with a promise')
       return Boolean(answer)
     } catch (error) {
       this.#warn(error as Error)
@@ -323,8 +343,10 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     if (greeting.isFurther) return this.#acceptFurther(wire, greeting)
     const link = this.#links.get(id)
     // A peer dials only if it has no socket. So a greeting replaces the socket, unless it was sent before that opened.
-    const isStale = link?.greeting.session === greeting.session && greeting.count <= link.greeting.count
-    if (isStale || this.#refuses(id) || !this.#peers.admits(id, greeting.isOnRing)) return wire.abort()
+    const isStale =
+      link?.greeting.session === greeting.session && greeting.count <= link.greeting.count
+    if (isStale || this.#refuses(id) || !this.#peers.admits(id, greeting.isOnRing))
+      return wire.abort()
     this.#dials.get(id)?.abort()
     this.#dials.delete(id)
     link?.socket.cut('the peer has restarted, or has lost this socket')
@@ -337,7 +359,8 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     const id = wire.channel.peer
     const refuse = (why: keyof typeof REFUSALS): void => this.#dialler.refuse(wire, why)
     // The peer's answer to this node's dial may still be on its way.
-    if (!(this.#links.has(id) || this.#dials.has(id)) || this.#refuses(id)) return refuse('stranger')
+    if (!(this.#links.has(id) || this.#dials.has(id)) || this.#refuses(id))
+      return refuse('stranger')
     if (this.listenerCount('socket') === 0) return refuse('deaf')
     if (this.#moves.countWith(id) > FURTHER_SOCKETS) return refuse('full')
     this.#dialler.answer(wire, this.#count)
@@ -377,7 +400,9 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
       this.#onOver(id, socket, isOnPurpose)
     )
     this.#links.set(id, { socket, greeting })
-    const spare = this.#peers.opened(id, greeting.isOnRing, now()).map((one) => this.#links.get(one) as Link)
+    const spare = this.#peers
+      .opened(id, greeting.isOnRing, now())
+      .map((one) => this.#links.get(one) as Link)
     spare.sort((a, b) => a.socket.usedAt - b.socket.usedAt)[0]?.socket.evict()
     // The `close` of a socket that this one replaces comes first.
     process.nextTick(() => {

@@ -10,7 +10,12 @@ import { GREETING_BYTES, Wire } from './wire.ts'
 
 export type { SwarmParts }
 
-const OPTIONS: OptionNames<SwarmOptions> = { maxPeers: true, dial: true, accept: true, refuse: true }
+const OPTIONS: OptionNames<SwarmOptions> = {
+  maxPeers: true,
+  dial: true,
+  accept: true,
+  refuse: true
+}
 /** The nearest spelling would suggest the opposite role. */
 const OF_HYPERSWARM = { server: 'accept', client: 'dial', firewall: 'refuse' }
 
@@ -32,7 +37,10 @@ export class Swarms {
     const onChange = (): void => {
       for (const swarm of this.#joined.values()) swarm.update()
     }
-    this.#listening = parts.channels.listen({ onChannel: (channel) => void this.#accept(channel), onChange })
+    this.#listening = parts.channels.listen({
+      onChannel: (channel) => void this.#accept(channel),
+      onChange
+    })
     if (parts.lan) parts.lan.onPeer = onChange
   }
 
@@ -41,9 +49,12 @@ export class Swarms {
     rootOf(name)
     const [secret, settings] = [new Secret(name), settingsOf(options ?? {})]
     await this.#listening
-    if (this.#isStopped) throw new HalleyError('STOPPING', 'this node has stopped, and joins no topic')
+    if (this.#isStopped)
+      throw new HalleyError('STOPPING', 'this node has stopped, and joins no topic')
     if (this.#joined.has(secret.topic))
-      throw invalidRequest('this node has joined the topic already: use that swarm, or leave it first')
+      throw invalidRequest(
+        'this node has joined the topic already: use that swarm, or leave it first'
+      )
     const onLeave = (): void => {
       this.#joined.delete(secret.topic)
       queueMicrotask(() => void swarm.leave().then(() => this.#all.delete(swarm)))
@@ -96,6 +107,7 @@ function settingsOf(options: SwarmOptions) {
   if (typeof dial !== 'boolean' || typeof accept !== 'boolean')
     throw invalidRequest('the options dial and accept take true or false')
   if (!dial && !accept) throw invalidRequest('a node that neither dials nor accepts gets no peers')
-  if (typeof refuse !== 'function') throw invalidRequest("refuse is a function that takes a peer's id")
+  if (typeof refuse !== 'function')
+    throw invalidRequest("refuse is a function that takes a peer's id")
   return { maxPeers, dial, accept, refuse }
 }

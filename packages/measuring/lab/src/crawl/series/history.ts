@@ -74,9 +74,13 @@ export class History {
   static async open(folder: string): Promise<History> {
     const present = existsSync(folder) ? writing(folder, () => readdirSync(folder)) : []
     if (!present.includes(JOURNAL) && present.some((name) => name !== LOCK))
-      throw new LabError('RESULTS_TAKEN', `${folder} has other files; name a new folder with --out`, {
-        folder
-      })
+      throw new LabError(
+        'RESULTS_TAKEN',
+        `${folder} has other files; name a new folder with --out`,
+        {
+          folder
+        }
+      )
     const history = new History(folder, await Journal.open(folder, JOURNAL))
     try {
       for (const [name, header] of Object.entries(HEADERS))
@@ -145,9 +149,21 @@ export class History {
     this.#isCrawling = false
     this.sessions.settle()
     const { began, latest, up, joined } = this.sessions
-    const { kind: _, gone, unsure, ...figures }: Ended = end ?? { kind: 'end', status: 'interrupted', up }
+    const {
+      kind: _,
+      gone,
+      unsure,
+      ...figures
+    }: Ended = end ?? { kind: 'end', status: 'interrupted', up }
     const { crawl } = this.overview
-    const row: CrawlRow = { ...figures, crawl, time: iso(began), tookMs: latest - began, joined, left }
+    const row: CrawlRow = {
+      ...figures,
+      crawl,
+      time: iso(began),
+      tookMs: latest - began,
+      joined,
+      left
+    }
     this.overview.addCrawl(row, this.sessions.gaps)
     const { time, tookMs, status, unreachable, unknown, stale, agents = [] } = row
     this.#addRows('crawls.csv', [

@@ -71,7 +71,14 @@ export class Overview {
     if (tookMs > (this.settings as Began).everyMs) this.overruns++
     this.longestMs = Math.max(this.longestMs, tookMs)
     if (counted % this.#stride > 0) return
-    this.samples.push({ time, up, unreachable, stale, agents: agents.slice(0, SAMPLED_AGENTS), gaps })
+    this.samples.push({
+      time,
+      up,
+      unreachable,
+      stale,
+      agents: agents.slice(0, SAMPLED_AGENTS),
+      gaps
+    })
     if (this.samples.length <= MAX_SAMPLES) return
     this.samples = this.samples.filter((_, at) => at % 2 === 0)
     this.#stride *= 2
@@ -89,7 +96,10 @@ export class Overview {
   }
 }
 
-function count({ start, end, state, isStartKnown, errorMs }: Session, { begun, running }: Lengths): void {
+function count(
+  { start, end, state, isStartKnown, errorMs }: Session,
+  { begun, running }: Lengths
+): void {
   const lengths = isStartKnown ? begun : running
   // With three significant digits, the memory does not grow with the number of sessions.
   const ms = Number((end - start).toPrecision(3))

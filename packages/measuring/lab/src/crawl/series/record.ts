@@ -40,7 +40,13 @@ export async function recordCrawl(
   history.append({ kind: 'begin', crawl, time: iso(now()), dht, bootstrap, everyMs })
   const observed = await recordVisits(walker, history, options, now)
   const verdict = verdictOn(observed, walker, [...history.sessions.open.keys()])
-  history.append({ kind: 'end', crawl, time: iso(now()), protocol: walker.protocol?.(), ...verdict })
+  history.append({
+    kind: 'end',
+    crawl,
+    time: iso(now()),
+    protocol: walker.protocol?.(),
+    ...verdict
+  })
 }
 
 /** Crawls from the start addresses, and from all nodes that earlier crawls have found. */
@@ -77,7 +83,10 @@ async function recordVisits(
   const abort = () => stop.abort()
   stopEarly.addEventListener('abort', abort)
   try {
-    const crawl = new Crawl({ ...walker, start, open }, { rate, limit, stopEarly: stop.signal, record })
+    const crawl = new Crawl(
+      { ...walker, start, open },
+      { rate, limit, stopEarly: stop.signal, record }
+    )
     await crawl.run(progress)
     return { crawl, wasStopped: stop.signal.aborted, times }
   } finally {
@@ -95,7 +104,11 @@ function verdictOn(
   online: readonly string[]
 ): Omit<Ended, 'kind'> {
   const census = takeCensus(crawl)
-  const { up = [], unreachable = [], unknown = [] } = Object.groupBy(census.values(), ({ state }) => state)
+  const {
+    up = [],
+    unreachable = [],
+    unknown = []
+  } = Object.groupBy(census.values(), ({ state }) => state)
   if (wasStopped) return { status: 'interrupted', up: up.length }
   if (up.length === 0) return { status: 'failed', up: 0, failure: describeVisit(crawl.visits[0]) }
   const wasOffline = unknown.some(({ outcome }) => outcome === 'OFFLINE')

@@ -34,7 +34,8 @@ interface Median extends Quantile {
 const SUBJECTS = {
   begun:
     'the sessions that a crawl has seen. Short sessions and absences fall between two crawls, so the median of all sessions may be far lower',
-  running: 'the time for which a node stayed after it was first seen, if the start of its session is unknown'
+  running:
+    'the time for which a node stayed after it was first seen, if the start of its session is unknown'
 } as const
 
 const PLOTTED_AGENTS = 4
@@ -105,7 +106,8 @@ export function describeCrawl({
   failure,
   warning
 }: CrawlRow): string {
-  if (failure !== undefined) return `${clockOf(time)}, crawl ${crawl} (failed): no node answered: ${failure}`
+  if (failure !== undefined)
+    return `${clockOf(time)}, crawl ${crawl} (failed): no node answered: ${failure}`
   const figures = [`${up} up`, `${joined} joined`, `${left} left`]
   if (stale !== undefined) figures.push(`${shown('stale', stale)} stale`)
   const name = `crawl ${crawl}${status === 'complete' ? '' : ` (${status})`}`
@@ -120,7 +122,9 @@ export function summaryRows(summary: SeriesSummary): [name: string, text: string
       .flatMap(([name, count]) => (count > 0 ? `${count} ${name}` : []))
       .join(', ') || 'none'
   const of = (one: Median, which: string) =>
-    one.sessions === 0 ? `unknown: none ${which}` : `${quantileText(one)}, from ${one.sessions} that ${which}`
+    one.sessions === 0
+      ? `unknown: none ${which}`
+      : `${quantileText(one)}, from ${one.sessions} that ${which}`
   const isPreventedByLimit = median.sessions === 0 && crawls.limited > 0
   const medianText = isPreventedByLimit
     ? 'unknown: crawls that end at --limit cannot see a session begin'
@@ -148,11 +152,16 @@ export function filesOf(
   const lengths = overview.lengthsWith(open)
   const figures = [...figuresOverTime(overview), ...survivalFigure(lengths)]
   const report = [
-    ...head(settings === undefined ? 'No crawl has finished yet' : `Crawls from ${settings.bootstrap}`),
+    ...head(
+      settings === undefined ? 'No crawl has finished yet' : `Crawls from ${settings.bootstrap}`
+    ),
     settings &&
       latest &&
       `<p>${escaped(`A crawl every ${timeText(settings.everyMs)}. ${describeCrawl(latest)}.`)}</p>`,
-    section('Warnings', summary.warnings.map((text) => `<p class="missed">${escaped(text)}</p>`).join('\n')),
+    section(
+      'Warnings',
+      summary.warnings.map((text) => `<p class="missed">${escaped(text)}</p>`).join('\n')
+    ),
     section(
       'Results',
       `<ul>${summaryRows(summary)
@@ -216,7 +225,13 @@ function figuresOverTime({ samples, firstTime = '', latestCounted }: Overview): 
     }))
     return { name, points }
   }
-  const figure = (name: string, title: string, note: string, label: string, series: Series[]): Figure => ({
+  const figure = (
+    name: string,
+    title: string,
+    note: string,
+    label: string,
+    series: Series[]
+  ): Figure => ({
     ...{ name, title, note, series },
     kind: samples.length > MAX_MARKED ? 'lines' : 'marked lines',
     x: { label: `Time since ${clockOf(firstTime)} (${unit})`, from: 0 },
@@ -231,10 +246,13 @@ function figuresOverTime({ samples, firstTime = '', latestCounted }: Overview): 
       )
     )
   return [
-    figure('nodes', 'Nodes', 'Those that answered, and those that were listed but did not.', 'Nodes', [
-      line('up', ({ up }) => up),
-      line('unreachable', ({ unreachable }) => unreachable)
-    ]),
+    figure(
+      'nodes',
+      'Nodes',
+      'Those that answered, and those that were listed but did not.',
+      'Nodes',
+      [line('up', ({ up }) => up), line('unreachable', ({ unreachable }) => unreachable)]
+    ),
     figure(
       'software',
       'Software',

@@ -96,7 +96,10 @@ function hasFoundNodes({ sessions }: History): boolean {
 }
 
 /** Refuses to add another DHT to the folder. A new start address may belong to the same network, so it only causes a warning. */
-function checkSameNetwork(history: History, { folder, dht, protocol, bootstrap, warn }: SeriesOptions): void {
+function checkSameNetwork(
+  history: History,
+  { folder, dht, protocol, bootstrap, warn }: SeriesOptions
+): void {
   const { overview } = history
   const isOtherDht = dht !== overview.settings?.dht
   const isOtherProtocol =

@@ -161,7 +161,9 @@ export class Sessions {
     const nodes = this.#answered.size === 0 ? [] : [...this.#addresses.keys()]
     const dialled = nodes.slice(0, nodes.findLastIndex((node) => this.#dialled.has(node)) + 1)
     return new Set(
-      [...this.#doubted, ...dialled].filter((node) => this.#open.has(node) && !this.#answered.has(node))
+      [...this.#doubted, ...dialled].filter(
+        (node) => this.#open.has(node) && !this.#answered.has(node)
+      )
     )
   }
 
@@ -212,7 +214,11 @@ export class Sessions {
     const earlier = this.#complete
     if (earlier === undefined || earlier.unsure.has(node)) {
       const isInFirstCrawl = this.#isFirstCrawl && this.gaps === 0
-      return { start: isInFirstCrawl ? (this.origin as number) : answeredAt, isStartKnown: false, errorMs: 0 }
+      return {
+        start: isInFirstCrawl ? (this.origin as number) : answeredAt,
+        isStartKnown: false,
+        errorMs: 0
+      }
     }
     const start = Math.round(answeredAt - (this.began - earlier.began) / 2)
     // The node may have come at any time since that crawl began.
@@ -234,7 +240,8 @@ export class Sessions {
       const errorMs = session.errorMs + (end - session.end)
       this.#finish({ ...session, end, errorMs, state: 'ended' })
     }
-    for (const node of this.#addresses.keys()) if (!this.#open.has(node)) this.#addresses.delete(node)
+    for (const node of this.#addresses.keys())
+      if (!this.#open.has(node)) this.#addresses.delete(node)
     if (status === 'complete') this.#complete = { began: this.began, unsure: new Set(unsure) }
   }
 

@@ -64,7 +64,8 @@ export class Survival {
     const levels = this.#levels()
     // The product is rounded, and may miss an exact half.
     const target = 1 - endedShare + 1e-9
-    const reachedBy = (curve: (level: Level) => number) => levels.find((level) => curve(level) <= target)?.ms
+    const reachedBy = (curve: (level: Level) => number) =>
+      levels.find((level) => curve(level) <= target)?.ms
     // Greenwood's bound moves only when a session ends, however few are still observed. The second bound falls to 0 with the last of them.
     const low = reachedBy((level) =>
       Math.min(level.low, level.share * leastShareIfAll(level.atRisk))

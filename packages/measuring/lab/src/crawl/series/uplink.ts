@@ -32,7 +32,10 @@ export function checkingUplink(walker: Walker, known: readonly string[]): Walker
       firstToAnswer = [address]
     }
     answeredAt = steadyMs()
-    witnesses = [address, ...witnesses.filter((other) => other !== address)].slice(0, WITNESSES.kept)
+    witnesses = [address, ...witnesses.filter((other) => other !== address)].slice(
+      0,
+      WITNESSES.kept
+    )
     return link
   }
 
@@ -56,7 +59,8 @@ export function checkingUplink(walker: Walker, known: readonly string[]): Walker
     await ask(asked, stop)
     witnesses = [...witnesses.filter(isUnasked), ...asked]
     if (answers > before) return 'up'
-    if (!stop.aborted) await ask([...new Set([...firstToAnswer, ...witnesses])].filter(isUnasked), stop)
+    if (!stop.aborted)
+      await ask([...new Set([...firstToAnswer, ...witnesses])].filter(isUnasked), stop)
     return answers > before ? 'up again' : 'down'
   }
 

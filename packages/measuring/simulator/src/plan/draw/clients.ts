@@ -12,7 +12,11 @@ export function drawKeys(prng: Prng, nodes: number): KeyPlan[] {
   const spread = spreaders.chance(0.3) ? 0.3 : 0
   return Array.from({ length: count }, (_, at): KeyPlan => {
     const chosen = prng.chance(0.35) ? { program: prng.pick(PROGRAM_NAMES) } : {}
-    const special = clocks.chance(0.15) ? 'clock' : spreaders.chance(spread) ? 'spreader' : undefined
+    const special = clocks.chance(0.15)
+      ? 'clock'
+      : spreaders.chance(spread)
+        ? 'spreader'
+        : undefined
     const program = special === undefined ? chosen : { program: special }
     const quorum = prng.chance(0.25) ? { quorum: drawQuorum(prng, nodes) } : {}
     return { key: `k${at}`, ...program, ...quorum }
@@ -50,7 +54,11 @@ export function drawClients(
 }
 
 /** Draws clients that watch objects, most of them hot ones. Two thirds of the runs have none, because watchers make long traces. */
-export function drawWatchers(prng: Prng, nodes: readonly NodeId[], keys: readonly KeyPlan[]): WatcherPlan[] {
+export function drawWatchers(
+  prng: Prng,
+  nodes: readonly NodeId[],
+  keys: readonly KeyPlan[]
+): WatcherPlan[] {
   const count = prng.chance(2 / 3) ? 0 : 1 + prng.below(4)
   return Array.from({ length: count }, () => {
     const { key } = prng.pick(prng.chance(0.7) ? keys.slice(0, 3) : keys)
@@ -78,7 +86,9 @@ export function drawSlowClients(
     const steps = Array.from({ length: 20 }, (_, step): ClientStep => {
       const drawn = drawStep(prng, habits, near, `${name}.${step + 1}`)
       const { thinkMs, node, op, key } = drawn
-      return op === 'put' && prng.chance(0.1) ? { thinkMs, node, op, key, knowing: false, dry: true } : drawn
+      return op === 'put' && prng.chance(0.1)
+        ? { thinkMs, node, op, key, knowing: false, dry: true }
+        : drawn
     })
     return { name, steps }
   })
@@ -113,6 +123,7 @@ function drawStep(prng: Prng, habits: Habits, near: readonly NodeId[], tag: stri
   const collects = program !== undefined && COLLECTING.has(program)
   const code = program !== undefined && (collects || prng.chance(0.7))
   // Objects that accumulate their puts do not expire, because everything in them would expire at once.
-  const ttl = !collects && prng.chance(expiring) ? { ttlMs: 100 + Math.round(prng.next() ** 2 * 30_000) } : {}
+  const ttl =
+    !collects && prng.chance(expiring) ? { ttlMs: 100 + Math.round(prng.next() ** 2 * 30_000) } : {}
   return { ...step, op: 'put', knowing, tag, ...(code ? { code } : {}), ...ttl }
 }

@@ -27,8 +27,15 @@ export function withClockJump(prng: Prng, drawn: Plan, spanMs: Millis): Plan {
   const { world, nodes, founders, faults, clients } = plan
   const node = prng.pick(nodes.slice(0, founders))
   const byMs = prng.pick([1, -1]) * (1 + prng.below(12)) * HOUR_MS
-  const jump: FaultStep = { atMs: MEASURED_MS + prng.below(Math.ceil(spanMs / 2)), do: 'clock', node, byMs }
-  const correction = prng.chance(0.5) ? [{ ...jump, atMs: jump.atMs + prng.below(20_000), byMs: -byMs }] : []
+  const jump: FaultStep = {
+    atMs: MEASURED_MS + prng.below(Math.ceil(spanMs / 2)),
+    do: 'clock',
+    node,
+    byMs
+  }
+  const correction = prng.chance(0.5)
+    ? [{ ...jump, atMs: jump.atMs + prng.below(20_000), byMs: -byMs }]
+    : []
   const others = faults.flatMap((step) => {
     if (step.do === 'clock') return []
     return [step.atMs < 0 ? step : { ...step, atMs: step.atMs + MEASURED_MS }]
@@ -43,7 +50,10 @@ export function withClockJump(prng: Prng, drawn: Plan, spanMs: Millis): Plan {
   const { graceMs, vectorKeep, vectorGraceMs, coordinatesEveryMs } = NODE_DEFAULTS
   return {
     ...plan,
-    world: { ...world, node: { ...world.node, graceMs, vectorKeep, vectorGraceMs, coordinatesEveryMs } },
+    world: {
+      ...world,
+      node: { ...world.node, graceMs, vectorKeep, vectorGraceMs, coordinatesEveryMs }
+    },
     clients: clients.map((client) => ({ ...client, steps: client.steps.map(adapt) })),
     faults: [...others, jump, ...correction].sort((a, b) => a.atMs - b.atMs)
   }

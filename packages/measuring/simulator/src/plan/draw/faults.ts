@@ -66,7 +66,9 @@ function drawMixture(prng: Prng, { nodes, keys, longestMs }: FaultsOptions): Str
     oneWay: (atMs) => {
       const from = someNodes()
       const to = nodes.filter((node) => !from.includes(node))
-      return from.length === 0 || to.length === 0 ? [] : [{ atMs, do: 'cut', from, to, forMs: lasts() }]
+      return from.length === 0 || to.length === 0
+        ? []
+        : [{ atMs, do: 'cut', from, to, forMs: lasts() }]
     },
     flap: (atMs) => {
       const [from, to] = twoNodes()
@@ -115,7 +117,9 @@ function drawMixture(prng: Prng, { nodes, keys, longestMs }: FaultsOptions): Str
     corrupt: (atMs) => [{ atMs, do: 'corrupt', node: anyNode(), key: prng.pick(keys).key }],
     clock: (atMs) => {
       const share = prng.next() * 2 - 1
-      return [{ atMs, do: 'clock', node: anyNode(), byMs: Math.round(share * share * share * 60_000) }]
+      return [
+        { atMs, do: 'clock', node: anyNode(), byMs: Math.round(share * share * share * 60_000) }
+      ]
     }
   }
   const mixture = [
@@ -156,7 +160,11 @@ export function drawWipes(prng: Prng, { nodes, spanMs }: FaultsOptions): FaultSt
 }
 
 /** The faults of a ring: it may begin as two islands that do not know each other, dead nodes are removed, and one node may leave. */
-export function drawRingSteps(prng: Prng, options: FaultsOptions, faults: readonly FaultStep[]): FaultStep[] {
+export function drawRingSteps(
+  prng: Prng,
+  options: FaultsOptions,
+  faults: readonly FaultStep[]
+): FaultStep[] {
   const { nodes, founders, deaths, calm, spanMs } = options
   if (calm) return []
   const islands = drawIslands(prng, founders)
@@ -184,5 +192,7 @@ const JOINED_MS = 5_000
 function drawIslands(prng: Prng, founders: readonly NodeId[]): (FaultStep & { do: 'partition' })[] {
   const from = founders.filter(() => prng.chance(0.5))
   const forMs = FOUNDING_MS + prng.below(15_000)
-  return prng.chance(0.4) && from.length > 0 ? [{ atMs: -FOUNDING_MS, do: 'partition', from, forMs }] : []
+  return prng.chance(0.4) && from.length > 0
+    ? [{ atMs: -FOUNDING_MS, do: 'partition', from, forMs }]
+    : []
 }

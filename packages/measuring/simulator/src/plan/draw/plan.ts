@@ -29,12 +29,21 @@ export function drawPlan(seed: string, { fair = false }: DrawOptions = {}): Plan
   // Nodes join and die, but enough of them stay for the largest N.
   const joins = count > 3 && prng.chance(0.4) ? 1 + prng.below(Math.min(3, count - 3)) : 0
   const largestN = Math.max(world.node.quorum.n, ...keys.map(({ quorum }) => quorum?.n ?? 0))
-  const deaths = calm || prng.chance(0.5) ? 0 : Math.min(1 + prng.below(2), Math.max(0, count - largestN))
+  const deaths =
+    calm || prng.chance(0.5) ? 0 : Math.min(1 + prng.below(2), Math.max(0, count - largestN))
   const clients = drawClients(prng.fork('clients'), { nodes, keys }, long ? 4 : 1)
   const spanMs = spanOf(clients)
   // Shorter than the time after which the overlay forgets a node, so that a home that is down for a while stays a home.
   const longestMs = 0.6 * forgetAfterMs
-  const options = { nodes, founders: nodes.slice(0, count - joins), keys, calm, deaths, longestMs, spanMs }
+  const options = {
+    nodes,
+    founders: nodes.slice(0, count - joins),
+    keys,
+    calm,
+    deaths,
+    longestMs,
+    spanMs
+  }
   const faults = drawFaults(prng.fork('faults'), options)
   const ringSteps = drawRingSteps(prng.fork('ring'), options, faults)
   const isRing = world.node.placement === 'ring'
@@ -67,7 +76,10 @@ export function drawPlan(seed: string, { fair = false }: DrawOptions = {}): Plan
   if (calm || hasSleepers) return vary(prng, withSleepers)
   const restores = drawRestores(prng.fork('restores'), options)
   const wipes = drawWipes(prng.fork('wipes'), options)
-  const harmed = { ...plan, faults: [...plan.faults, ...restores, ...wipes].sort((a, b) => a.atMs - b.atMs) }
+  const harmed = {
+    ...plan,
+    faults: [...plan.faults, ...restores, ...wipes].sort((a, b) => a.atMs - b.atMs)
+  }
   return withClockJump(prng.fork('clock jump'), vary(prng, harmed), spanMs)
 }
 
@@ -79,7 +91,8 @@ function apartMs(faults: readonly FaultStep[]): Millis {
   const furthest = (way: 1 | -1): Millis => {
     const set = new Map<string, Millis>()
     for (const step of faults)
-      if (step.do === 'clock') set.set(step.node, (set.get(step.node) ?? 0) + Math.max(0, way * step.byMs))
+      if (step.do === 'clock')
+        set.set(step.node, (set.get(step.node) ?? 0) + Math.max(0, way * step.byMs))
     return Math.max(0, ...set.values())
   }
   return furthest(1) + furthest(-1)

@@ -39,7 +39,9 @@ export function withSleep(prng: Prng, plan: Plan, max: number, spanMs: Millis): 
     clients: [...plan.clients, client],
     world: { ...world, node: { ...world.node, graceMs, vectorKeep, vectorGraceMs } },
     // No clock is set, because that could make a copy look older than the grace time.
-    faults: [...faults.filter((step) => step.do !== 'clock'), ...sleeps].sort((a, b) => a.atMs - b.atMs)
+    faults: [...faults.filter((step) => step.do !== 'clock'), ...sleeps].sort(
+      (a, b) => a.atMs - b.atMs
+    )
   }
 }
 

@@ -49,7 +49,10 @@ export function vary(prng: Prng, plan: Plan, names = Object.keys(VARIATIONS) as 
 
 /** The plan with other keys, wherever it names one. */
 export function withRenamedKeys(plan: Plan, newName: (key: Key) => Key): Plan {
-  const rename = <T extends { readonly key: Key }>(part: T): T => ({ ...part, key: newName(part.key) })
+  const rename = <T extends { readonly key: Key }>(part: T): T => ({
+    ...part,
+    key: newName(part.key)
+  })
   return {
     ...plan,
     keys: plan.keys.map(rename),
@@ -69,7 +72,9 @@ const BURST = 4
 function withCrowds(_: Prng, plan: Plan): Plan {
   const thinking = plan.clients[0]?.steps.map(({ thinkMs }) => thinkMs) ?? []
   // The pauses between bursts keep the clients busy as long as before, so their requests still coincide with the faults.
-  const pauseMs = Math.ceil((SPLIT * BURST * thinking.reduce((sum, ms) => sum + ms, 0)) / thinking.length)
+  const pauseMs = Math.ceil(
+    (SPLIT * BURST * thinking.reduce((sum, ms) => sum + ms, 0)) / thinking.length
+  )
   const clients = plan.clients.flatMap(({ name, steps }) =>
     Array.from({ length: SPLIT }, (_, part) => ({
       name: `${name}${'abcd'[part]}`,
@@ -107,7 +112,11 @@ function withNat(prng: Prng, plan: Plan): Plan {
   // Half the latency, because the timeouts were drawn for messages that are not relayed.
   const usual = world.links.latency
   const latency = { ...usual, leastMs: usual.leastMs / 2, spreadMs: usual.spreadMs / 2 }
-  return { ...plan, behindNat: others, world: { ...world, links: { ...world.links, latency, relays } } }
+  return {
+    ...plan,
+    behindNat: others,
+    world: { ...world, links: { ...world.links, latency, relays } }
+  }
 }
 
 /** Adds clients that repeatedly get an object which counts its gets, so that it is written many times a second. */
@@ -140,7 +149,10 @@ function withLargeValues(prng: Prng, plan: Plan): Plan {
     const between = VALUE_BYTES + prng.below(PADDING_BYTES - VALUE_BYTES)
     return { ...step, padding: prng.pick([VALUE_BYTES, between, PADDING_BYTES]) }
   }
-  return { ...plan, clients: plan.clients.map((client) => ({ ...client, steps: client.steps.map(pad) })) }
+  return {
+    ...plan,
+    clients: plan.clients.map((client) => ({ ...client, steps: client.steps.map(pad) }))
+  }
 }
 
 /** Some or all of the puts to keys without code have no context (check/replacing.ts). */
@@ -151,7 +163,10 @@ function withReplacingPuts(prng: Prng, plan: Plan): Plan {
     step.op === 'put' && plain.has(step.key) && prng.chance(share)
       ? { ...step, knowing: false, replaces: true }
       : step
-  return { ...plan, clients: plan.clients.map((client) => ({ ...client, steps: client.steps.map(vary) })) }
+  return {
+    ...plan,
+    clients: plan.clients.map((client) => ({ ...client, steps: client.steps.map(vary) }))
+  }
 }
 
 /** Each turns a plain key into an unusual one. Different plain keys stay different. */
@@ -185,7 +200,9 @@ function withRetries(prng: Prng, plan: Plan): Plan {
     steps: steps.map((step) => ({ ...step, retries: 1 + prng.below(4), ...drawLoss(prng, losses) }))
   })
   const others = plan.clients.map((client) => (prng.chance(0.5) ? retrying(client) : client))
-  const added = Array.from({ length: 1 + prng.below(3) }, (_, at) => drawLedgerClient(prng, plan, `l${at}`))
+  const added = Array.from({ length: 1 + prng.below(3) }, (_, at) =>
+    drawLedgerClient(prng, plan, `l${at}`)
+  )
   return {
     ...plan,
     keys: [...plan.keys, { key: LEDGER, program: 'ledger' }],
@@ -196,15 +213,26 @@ function withRetries(prng: Prng, plan: Plan): Plan {
 /** Most connections break within a few round trips, while the request is in flight. */
 function drawLoss(prng: Prng, share: number): Pick<ClientStep, 'lostMs' | 'unnoticed'> {
   if (!prng.chance(share)) return {}
-  return { lostMs: Math.round(prng.next() ** 4 * 2_000), ...(prng.chance(0.5) ? { unnoticed: true } : {}) }
+  return {
+    lostMs: Math.round(prng.next() ** 4 * 2_000),
+    ...(prng.chance(0.5) ? { unnoticed: true } : {})
+  }
 }
 
 function drawLedgerClient(prng: Prng, { nodes }: Plan, name: string): ClientPlan {
   const thinkMs = 50 + prng.below(1_500)
   const steps = Array.from({ length: 10 + prng.below(20) }, (_, at): ClientStep => {
     const node = prng.pick(nodes)
-    const step = { thinkMs: prng.below(thinkMs), node, key: LEDGER, knowing: false, tag: `${name}.${at + 1}` }
-    return at === 0 || prng.chance(0.4) ? { ...step, op: 'put', code: true } : { ...step, op: 'get' }
+    const step = {
+      thinkMs: prng.below(thinkMs),
+      node,
+      key: LEDGER,
+      knowing: false,
+      tag: `${name}.${at + 1}`
+    }
+    return at === 0 || prng.chance(0.4)
+      ? { ...step, op: 'put', code: true }
+      : { ...step, op: 'get' }
   })
   return { name, steps }
 }
@@ -215,7 +243,10 @@ function withUsers(prng: Prng, plan: Plan): Plan {
     name,
     steps: steps.map((step) => ({ ...step, proof: prng.chance(0.03) ? 'forged' : 'signed' }))
   })
-  return { ...plan, clients: plan.clients.map((client) => (prng.chance(0.5) ? signing(client) : client)) }
+  return {
+    ...plan,
+    clients: plan.clients.map((client) => (prng.chance(0.5) ? signing(client) : client))
+  }
 }
 
 /** Adds objects that tick, merge or refuse beside their clients, and perhaps a watcher (check/bystanders.ts). */
@@ -266,7 +297,8 @@ function withDiaries(prng: Prng, plan: Plan): Plan {
       const during = Array.from({ length: 3 }, () => change(prng.below(Math.round(forMs / 3))))
       if (at > 0) return { name, steps: [...before, ...during] }
       const creation: ClientStep = { ...step, op: 'put', tag: `${name}.1`, code: true }
-      const deploys: ClientStep[] = key === 'fixed' ? [{ ...step, op: 'put', deploys: FIXED_DIARY }] : []
+      const deploys: ClientStep[] =
+        key === 'fixed' ? [{ ...step, op: 'put', deploys: FIXED_DIARY }] : []
       return { name, steps: [creation, ...before, ...deploys, ...during] }
     })
   )

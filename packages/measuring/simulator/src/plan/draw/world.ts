@@ -16,7 +16,10 @@ export interface DrawWorldOptions {
   readonly forgetAfterMs: Millis
 }
 
-export function drawWorld(prng: Prng, { nodes, calm, forgetAfterMs }: DrawWorldOptions): WorldOptions {
+export function drawWorld(
+  prng: Prng,
+  { nodes, calm, forgetAfterMs }: DrawWorldOptions
+): WorldOptions {
   const links: LinksOptions = {
     latency: drawLatency(prng, 0.05, 1 + prng.below(60), calm ? 0 : 0.02, 1_500),
     farthest: 1 + prng.below(5),
@@ -62,7 +65,12 @@ function slowestRoundTrip({ latency, farthest }: LinksOptions): Millis {
   return Math.ceil(2 * (latency.leastMs + latency.spreadMs) * farthest)
 }
 
-function drawNodeOptions(prng: Prng, nodes: number, roundTripMs: Millis, forgetAfterMs: Millis): NodeOptions {
+function drawNodeOptions(
+  prng: Prng,
+  nodes: number,
+  roundTripMs: Millis,
+  forgetAfterMs: Millis
+): NodeOptions {
   const replicaTimeoutMs = 100 + prng.below(1_000) + roundTripMs
   // A coordinator may have to look up the key, read, run handlers, ask for permission, and write.
   const coordinatorTimeoutMs = 500 + 2 * replicaTimeoutMs + 6 * roundTripMs + prng.below(1_500)
@@ -86,7 +94,9 @@ function drawNodeOptions(prng: Prng, nodes: number, roundTripMs: Millis, forgetA
     graceMs: prng.chance(0.5) ? NODE_DEFAULTS.graceMs : forgetAfterMs + 30_000 + prng.below(30_000),
     mailboxEvents: prng.chance(0.1) ? 2 : NODE_DEFAULTS.mailboxEvents,
     turns: prng.chance(0.05) ? 4 : NODE_DEFAULTS.turns,
-    ...(prng.chance(0.1) ? { requestsAtMost: 4 + prng.below(12), requestsAtLeast: 1 + prng.below(4) } : {}),
+    ...(prng.chance(0.1)
+      ? { requestsAtMost: 4 + prng.below(12), requestsAtLeast: 1 + prng.below(4) }
+      : {}),
     ...drawHints(prng.fork('hints')),
     ...drawVectors(prng.fork('vectors'), forgetAfterMs),
     ...drawCoordinates(prng.fork('coordinates')),
@@ -99,7 +109,9 @@ function drawNodeOptions(prng: Prng, nodes: number, roundTripMs: Millis, forgetA
 
 /** In some runs, there is room for so few hints that most are refused. */
 function drawHints(prng: Prng): Partial<NodeOptions> {
-  return prng.chance(0.2) ? { hintsAtMost: 2 + prng.below(6), hintsOfOneHomeAtMost: 1 + prng.below(3) } : {}
+  return prng.chance(0.2)
+    ? { hintsAtMost: 2 + prng.below(6), hintsOfOneHomeAtMost: 1 + prng.below(3) }
+    : {}
 }
 
 /** How long it takes to move the copies that were kept for a dead home, after the overlay has forgotten the home: two slow sweeps. */
@@ -145,7 +157,9 @@ function drawRoom(prng: Prng): Partial<NodeOptions> {
 }
 
 /** Options for ring placement, in which nodes know all members instead of asking the overlay. */
-function drawRing(prng: Prng): Pick<NodeOptions, 'placement' | 'partitions' | 'gossipEveryMs' | 'strict'> {
+function drawRing(
+  prng: Prng
+): Pick<NodeOptions, 'placement' | 'partitions' | 'gossipEveryMs' | 'strict'> {
   return {
     placement: 'ring',
     partitions: prng.pick([1, 16, 256]),

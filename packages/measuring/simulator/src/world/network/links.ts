@@ -67,7 +67,8 @@ export class Links {
     const { hosts, agenda, prng } = init
     this.#init = init
     this.options = options
-    const areUp = (...nodes: NodeId[]): boolean => nodes.every((node) => hosts.get(node)?.isUp === true)
+    const areUp = (...nodes: NodeId[]): boolean =>
+      nodes.every((node) => hosts.get(node)?.isUp === true)
     this.nat = new Nat(
       options.relays && {
         ...options.relays,
@@ -81,7 +82,10 @@ export class Links {
 
   /** When the links that keep the order have delivered all that was sent so far. */
   get drainedAt(): Millis {
-    return Math.max(0, ...[...this.#links.values()].flatMap((to) => [...to.values()].map(({ last }) => last)))
+    return Math.max(
+      0,
+      ...[...this.#links.values()].flatMap((to) => [...to.values()].map(({ last }) => last))
+    )
   }
 
   send(from: NodeId, to: NodeId, message: Message): void {
@@ -106,7 +110,8 @@ export class Links {
     const { latency, between } = this.options
     const delay = Math.max(this.#delays.get(from) ?? 0, this.#delays.get(to) ?? 0)
     const usual =
-      delay + (between?.(from, to) ?? draw(latency, this.#init.prng) * this.#link(from, to).pair.factor)
+      delay +
+      (between?.(from, to) ?? draw(latency, this.#init.prng) * this.#link(from, to).pair.factor)
     if (this.#slow.size === 0) return usual
     const slowness = Math.max(this.#slow.get(from) ?? 1, this.#slow.get(to) ?? 1)
     return Math.min(usual * slowness, usual + SLOWEST_MS)
@@ -196,7 +201,11 @@ export class Links {
 
   #link(from: NodeId, to: NodeId): Link {
     const links = this.#links.getOrInsertComputed(from, () => new Map())
-    return links.getOrInsertComputed(to, () => ({ pair: this.#pair(from, to), cut: false, last: 0 }))
+    return links.getOrInsertComputed(to, () => ({
+      pair: this.#pair(from, to),
+      cut: false,
+      last: 0
+    }))
   }
 
   #pair(from: NodeId, to: NodeId): Pair {
@@ -207,7 +216,10 @@ export class Links {
 }
 
 /** Both directions between each of `some` and each of `others`. */
-export function bothWays(some: readonly NodeId[], others: readonly NodeId[]): [from: NodeId, to: NodeId][] {
+export function bothWays(
+  some: readonly NodeId[],
+  others: readonly NodeId[]
+): [from: NodeId, to: NodeId][] {
   const pairs: [NodeId, NodeId][] = []
   for (const a of some) for (const b of others) pairs.push([a, b], [b, a])
   return pairs

@@ -73,7 +73,8 @@ export class Nat {
 
   /** The relay between two nodes; undefined if their link is direct. */
   relayBetween(from: NodeId, to: NodeId): NodeId | undefined {
-    if (this.#relayed.size === 0 || this.#hasDialled(from, to) || this.#hasDialled(to, from)) return undefined
+    if (this.#relayed.size === 0 || this.#hasDialled(from, to) || this.#hasDialled(to, from))
+      return undefined
     const link = this.#relayed.get(nameOf(from, to))
     return link === undefined || this.#isDirect(link) ? undefined : link.relay
   }
@@ -82,7 +83,8 @@ export class Nat {
   ended(node: NodeId): void {
     this.#connected.get(node)?.clear()
     for (const peers of this.#connected.values()) peers.delete(node)
-    for (const [name, { ends }] of this.#relayed) if (ends.includes(node)) this.#relayed.delete(name)
+    for (const [name, { ends }] of this.#relayed)
+      if (ends.includes(node)) this.#relayed.delete(name)
   }
 
   /** Ends the links whose relay is gone or cut off, and returns their ends. */
@@ -90,7 +92,8 @@ export class Nat {
     const ended: (readonly [NodeId, NodeId])[] = []
     for (const [name, link] of this.#relayed) {
       const { ends, relay } = link
-      if (this.#isDirect(link) || ends.every((end) => this.#surroundings?.areJoined(end, relay))) continue
+      if (this.#isDirect(link) || ends.every((end) => this.#surroundings?.areJoined(end, relay)))
+        continue
       this.#relayed.delete(name)
       ended.push(ends)
     }
@@ -126,7 +129,9 @@ export class Nat {
   #relaysOf(node: NodeId): NodeId[] {
     if (this.#surroundings === undefined || !this.isBehind(node)) return []
     const { nodes, areJoined } = this.#surroundings
-    return [...nodes()].filter((relay) => !this.isBehind(relay) && areJoined(node, relay)).slice(0, RELAYS)
+    return [...nodes()]
+      .filter((relay) => !this.isBehind(relay) && areJoined(node, relay))
+      .slice(0, RELAYS)
   }
 }
 

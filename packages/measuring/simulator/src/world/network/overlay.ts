@@ -105,7 +105,8 @@ export class Overlay {
       positionOf,
       table: (position) => this.#nearestKnownTo(node, position, node),
       connected: () => visitorsOf(node),
-      ask: (peer, key, done, ms, mustConnect) => this.#ask(node, peer, key, ms, mustConnect, done, whileUp),
+      ask: (peer, key, done, ms, mustConnect) =>
+        this.#ask(node, peer, key, ms, mustConnect, done, whileUp),
       after: whileUp,
       now: () => agenda.now
     })
@@ -131,7 +132,12 @@ export class Overlay {
     this.#member(node).core?.lookAround()
   }
 
-  closest(node: NodeId, key: Key, options: ClosestOptions, found: (list: readonly NodeId[]) => void): void {
+  closest(
+    node: NodeId,
+    key: Key,
+    options: ClosestOptions,
+    found: (list: readonly NodeId[]) => void
+  ): void {
     const isCached = this.#init.options.refreshMs !== undefined
     this.#member(node).core?.closest(key, REPLICAS, isCached ? options : { isFull: true }, found)
   }
@@ -148,7 +154,11 @@ export class Overlay {
       member.roster.get(peer)!.hasParted = false
       member.listed = undefined
     }
-    if (node === peer || this.isVisitor(peer) || !member.roster.reached(peer, [], this.#init.agenda.now))
+    if (
+      node === peer ||
+      this.isVisitor(peer) ||
+      !member.roster.reached(peer, [], this.#init.agenda.now)
+    )
       return
     member.roster.get(peer)!.metAs = this.#init.greetsAs(peer)
     member.listed = undefined

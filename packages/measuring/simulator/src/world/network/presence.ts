@@ -152,7 +152,8 @@ export class Presence {
       ...overlay.contacts(id).filter((other) => overlay.hasMet(id, other)),
       ...this.#kept.getOrInsert(id, [])
     ])
-    for (const { id: other, isUp } of hosts.values()) if (isUp && overlay.hasMet(other, id)) others.add(other)
+    for (const { id: other, isUp } of hosts.values())
+      if (isUp && overlay.hasMet(other, id)) others.add(other)
     return [...others]
   }
 

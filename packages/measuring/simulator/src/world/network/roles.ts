@@ -34,7 +34,8 @@ export class Roles {
     const role: OwnRole = new OwnRole(
       {
         stores: !host.isVisitor,
-        isNewcomer: () => options.isOpenNetwork === true && disk.state.keys + membersOn(disk.order) === 0,
+        isNewcomer: () =>
+          options.isOpenNetwork === true && disk.state.keys + membersOn(disk.order) === 0,
         isEstablished: () => host.node?.standing?.isEstablished === true
       },
       (peer) => overlay.knows(id, peer),

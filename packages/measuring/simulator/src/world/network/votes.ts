@@ -32,7 +32,11 @@ export class Votes {
   started(host: Host, contacts: readonly NodeId[]): void {
     const { id, options } = host
     const quorum = quorumSettingsOf(options)
-    const vote = new QuorumVote(id, quorum, options.isOpenNetwork === true && options.placement === 'xor')
+    const vote = new QuorumVote(
+      id,
+      quorum,
+      options.isOpenNetwork === true && options.placement === 'xor'
+    )
     this.#quorums.add(quorum.join())
     this.#voters.set(id, { host, quorum, vote, trusted: new Set(contacts), connected: new Set() })
   }

@@ -137,7 +137,8 @@ export default class Coral extends Kademlia {
   /** The node now has the page, and says so in each of its clusters. */
   override onLookupEnd({ purpose, hops, key }: Lookup) {
     if (purpose !== 'get' || hops < 0) return
-    for (let level = 0; level < levels; level++) this.lookUp(key, { purpose: 'put', state: { level } })
+    for (let level = 0; level < levels; level++)
+      this.lookUp(key, { purpose: 'put', state: { level } })
   }
 
   // Sloppy hashing

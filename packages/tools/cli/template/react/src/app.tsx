@@ -4,7 +4,10 @@ import { useState } from 'react'
 import type Board from '../board.ts'
 import { client } from './client.ts'
 
-const board = client.object<Board>('board', new URLSearchParams(location.search).get('board') || 'lobby')
+const board = client.object<Board>(
+  'board',
+  new URLSearchParams(location.search).get('board') || 'lobby'
+)
 
 export function App() {
   // The result arrives at once, and again after each change by anybody.

@@ -12,7 +12,12 @@ Buffer.from = ((...given: Parameters<typeof from>) => {
     : from(...given)
 }) as typeof from
 
-prototype.toString = function (this: Buffer, encoding?: BufferEncoding, start?: number, end?: number) {
+prototype.toString = function (
+  this: Buffer,
+  encoding?: BufferEncoding,
+  start?: number,
+  end?: number
+) {
   if (encoding !== 'base64url') return write.call(this, encoding, start, end)
   const text = write.call(this, 'base64', start, end)
   return text.replaceAll('+', '-').replaceAll('/', '_').replace(/=+$/, '')

@@ -16,7 +16,9 @@ export function hash(algorithm: string, data: Data, encoding: Encoding = 'hex'):
 
 export function createHash(algorithm: string, { outputLength = 32 } = {}) {
   const running =
-    algorithm === 'shake256' ? shake256.create({ dkLen: outputLength }) : SHA2.get(algorithm)?.create()
+    algorithm === 'shake256'
+      ? shake256.create({ dkLen: outputLength })
+      : SHA2.get(algorithm)?.create()
   if (running === undefined) throw new Error(`there is no ${algorithm} in the console`)
   const hashing = {
     update(data: Data) {
